@@ -2,7 +2,7 @@
 export interface CallRequest { agent: string; number?: string; to_agent?: string; to_queue?: string; contact?: string; queue: string; idempotency_key: string; tenant: string; }
 export interface CallReply { id: string; }
 export interface DialTestRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; number: string; queue: string; }
-export interface DialTestReply { as_of?: AsOf; verdict: string; reason: string; to: string; queue: string; shown_number: string; trunks: string[]; length_max_ms: number; }
+export interface DialTestReply { as_of?: AsOf; verdict: string; reason: string; to: string; queue: string; shown_number: string; trunks: string[]; length_max_ms: number; dial_region: string; extension: string; }
 export interface AgentsListRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; }
 export interface PromiseRequest { agent: string; number?: string; contact?: string; queue: string; due_utc_ms: number; idempotency_key: string; tenant: string; }
 export interface PromiseReply { id: number; }
@@ -11,7 +11,7 @@ export interface Promise { id: number; due_utc_ms: number; number: string; queue
 export interface ListPromisesReply { as_of?: AsOf; promises: Promise[]; }
 export interface ListEmergencyCallsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface EmergencyCall { id: string; began_utc_ms: number; kind: string; phone: string; agent: string; site: string; address: string; dialled: string; shown_number: string; trunk: string; state: string; talked_ms: number; }
-export interface ListEmergencyCallsReply { as_of?: AsOf; calls: EmergencyCall[]; }
+export interface ListEmergencyCallsReply { as_of?: AsOf; calls: EmergencyCall[]; warnings: string[]; }
 export interface OutgoingInterval { start_utc_ms: number; name: string; calls: number; answered: number; busy: number; not_answered: number; wrong_number: number; failed: number; cancelled: number; talk_ms: number; internal: number; internal_talk_ms: number; }
 export interface Access { roles: ("WHO_UNSPECIFIED" | "ADMIN" | "ENGINEER" | "SUPERVISOR" | "AGENT" | "VIEWER" | "ANYBODY")[]; scope: ("SCOPE_UNSPECIFIED" | "CLUSTER" | "TENANT" | "SELF"); right: ("NO_RIGHT" | "CALLER_NUMBERS" | "RECORDINGS"); agent_field: string; contact_field: string; }
 export interface AsOf { node: number; index: number; cluster_time_ms: number; leader: number; silent_ms: number; last_index: number; alone?: Alone; }
@@ -38,7 +38,7 @@ export interface RelayLink { from: string; to: string; up: boolean; round_trip_u
 export interface RemoveNodeRequest { node: number; }
 export interface RemoveNodeReply { node: number; voters: number; }
 export interface DrainRequest { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); }
-export interface DrainReply { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); legs: number; sessions?: number; }
+export interface DrainReply { node: number; duty: ("DUTY_UNSPECIFIED" | "DUTY_SERVING" | "DUTY_DRAINING"); legs: number; sessions?: number; emergency_calls: number; }
 export interface TransferLeaderRequest { to: number; }
 export interface TransferLeaderReply { leader: number; }
 export interface ResealRequest { key_check: string; }
@@ -223,8 +223,14 @@ export interface PutPromptRequest { tenant: string; name: string; language: stri
 export interface RemovePromptRequest { tenant: string; name: string; language?: string; idempotency_key: string; }
 export interface RemovePromptReply { }
 export interface ListCallerListsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
-export interface ListCallerListsReply { as_of?: AsOf; lists: CallerList[]; }
-export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; }
+export interface ListCallerListsReply { as_of?: AsOf; lists: CallerList[]; dial_region: string; }
+export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; do_not_call: boolean; registered: number; register_date_utc_ms: number; warnings: string[]; }
+export interface LoadRegisterRequest { tenant: string; idempotency_key: string; load: number; begin?: RegisterBegin; part?: RegisterPart; finish?: RegisterFinish; }
+export interface RegisterBegin { list: string; date_utc_ms: number; }
+export interface RegisterPart { after: number; numbers: number[]; }
+export interface RegisterFinish { keep_earlier: boolean; }
+export interface LoadRegisterReply { load: number; }
+export interface UnloadRegisterRequest { tenant: string; idempotency_key: string; list: string; }
 export interface ShowCallersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); list: string; after: string; limit: number; tenant: string; }
 export interface ShowCallersReply { as_of?: AsOf; callers: string[]; more: boolean; }
 export interface ChangeCallersRequest { list: string; add: string[]; remove: string[]; idempotency_key: string; tenant: string; }
@@ -393,7 +399,9 @@ export interface Calls {
   "Callers.Change": [ChangeCallersRequest, ChangeCallersReply];
   "Callers.Check": [ChangeCallersRequest, CheckCallersReply];
   "Callers.List": [ListCallerListsRequest, ListCallerListsReply];
+  "Callers.LoadRegister": [LoadRegisterRequest, LoadRegisterReply];
   "Callers.Show": [ShowCallersRequest, ShowCallersReply];
+  "Callers.UnloadRegister": [UnloadRegisterRequest, PutReply];
   "Center.Watch": [WatchCenterRequest, CenterUpdate];
   "Cluster.Backup": [BackupRequest, BackupReply];
   "Cluster.Drain": [DrainRequest, DrainReply];

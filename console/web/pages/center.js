@@ -212,12 +212,16 @@ const EMERGENCY_COLUMNS = [
 function EmergencyCalls() {
   const list = useCall("Dialling.ListEmergencyCalls", { tenant: tenant() }, { everyMs: 5_000 });
   const rows = list.data?.calls.filter((call) => Date.now() - call.began_utc_ms < EMERGENCIES_SHOWN_MS) ?? [];
-  if (rows.length === 0) return null;
-  const { title } = t.emergencies;
-  return card(
-    { title, isFlush: true },
-    table({ label: title, columns: EMERGENCY_COLUMNS, rows, id: (call) => call.id, none: "" }),
-  );
+  const warnings = list.data?.warnings ?? [];
+  const { title, outOfReach } = t.emergencies;
+  const calls = table({ label: title, columns: EMERGENCY_COLUMNS, rows, id: (call) => call.id, none: "" });
+  return html`${
+    warnings.length > 0 &&
+    card(
+      { title: outOfReach },
+      warnings.map((text) => html`<p>${text}</p>`),
+    )
+  }${rows.length > 0 && card({ title, isFlush: true }, calls)}`;
 }
 
 export function CenterPage() {

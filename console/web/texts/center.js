@@ -94,6 +94,7 @@ export const center = {
 
 export const emergencies = {
   title: "Emergency calls of the last 24 hours",
+  outOfReach: "Not every phone can call for help",
   /** @type {Record<string, string>} */ kinds: { return: "(return call)", test: "(test)" },
   where: "Where",
 };

@@ -23,10 +23,11 @@ use crate::{
     core::{Core, TicketUse},
     io::{Input, Load, MediaReply, NoOutcome, Note, Now, Output, Side, Ticket},
     leg::{
-        Kind, Leg, Ownership, TakeoverStep, TimerKind, facts::Fact, record, ring::is_same_phone,
+        Kind, Leg, Ownership, TakeoverStep, TimerKind, facts::Fact, home::StrayRequest, record,
+        ring::is_same_phone,
     },
     rates::Rate,
-    registrar::Registrar,
+    registrar::{Inviter, Registrar},
     replies::address_of,
     settings::{Settings, TrunkId},
 };
@@ -149,9 +150,21 @@ impl CallControl {
             Input::PhoneFound { ticket, account } => match self.core.tickets.remove(&ticket) {
                 Some(TicketUse::Register(number)) => {
                     let invite = self.registrar.phone_found(&mut self.core, now, number, account);
-                    if let Some(invite) = invite {
-                        self.phone_invites(now, invite);
+                    match invite {
+                        Some(Inviter::Phone(invite)) => self.phone_invites(now, invite),
+                        Some(Inviter::Trunk(StrayRequest {
+                            server_tx,
+                            request,
+                            source,
+                            to_tag,
+                        })) => {
+                            self.caller_invites(now, server_tx, request, &source, &to_tag);
+                        }
+                        None => {}
                     }
+                }
+                Some(TicketUse::ReturnCall(call)) => {
+                    self.core.returned_phone_found(now, &call, account.as_deref());
                 }
                 Some(TicketUse::Unwatch) => {
                     self.registrar.unwatched_found(&mut self.core, ticket, account.as_deref());
@@ -161,6 +174,11 @@ impl CallControl {
             Input::PinFound { ticket, pin } => {
                 if let Some(TicketUse::Code(leg)) = self.core.tickets.remove(&ticket) {
                     self.with_leg(leg, |core, leg| core.pin_found(now, leg, pin.as_ref()));
+                }
+            }
+            Input::Screened { ticket, verdict } => {
+                if let Some(TicketUse::Screening(leg)) = self.core.tickets.remove(&ticket) {
+                    self.with_leg(leg, |core, leg| core.screened(now, leg, verdict));
                 }
             }
             Input::LegFound { ticket, state } => match self.core.tickets.remove(&ticket) {
@@ -316,6 +334,7 @@ impl CallControl {
         match leg.ownership {
             Ownership::Ours => {}
             Ownership::Over => self.close_told(id),
+            Ownership::Lost if leg.is_local() => self.abandon_emergency_call(id),
             Ownership::Lost => {
                 // The log said so before our replica did: views from before are on their way. A lone site's copy that has
                 // never had the leg sends none, which would leave the entry for ever.
@@ -353,8 +372,11 @@ impl CallControl {
         // Those may be of phones that the leg had given up on, and their end is never reported.
         self.core.orphans.retain(|client_tx, _| self.core.sip.is_running(*client_tx));
         self.core.foreign.retain(|client_tx, _| self.core.sip.is_running(*client_tx));
-        self.core.leave_unowned(&mut leg);
-        if leg.has_unknown_session() {
+        // The log has no leg of an emergency call, and would never say that one is over.
+        if !leg.is_local() {
+            self.core.leave_unowned(&mut leg);
+        }
+        if leg.has_unknown_session() || leg.is_local() && leg.has_session() {
             self.core.release_media(&mut leg);
         } else if leg.has_session() {
             self.core.former.left(id, leg.media.relay.clone(), leg.epoch);
@@ -418,8 +440,12 @@ impl CallControl {
             return self.with_leg(id, |core, leg| {
                 let has_new_length =
                     leg.view.as_ref().is_some_and(|old| old.length_max != view.length_max);
-                let was_held_back = !leg.may_be_moved();
+                let (was_held_back, awaited_rescuers) =
+                    (!leg.may_be_moved(), leg.awaits_rescuers());
                 leg.view = Some(view);
+                if awaited_rescuers {
+                    core.tell_next(leg);
+                }
                 if has_new_length && leg.is_established() {
                     core.limit_length(now, leg);
                 }
@@ -439,7 +465,8 @@ impl CallControl {
         let held = view.leg.control == Control::Held;
         match (&view.leg.phase, view.goal.clone()) {
             (LegPhase::Inviting, Goal::Ring(ring)) if held => {
-                let leg = self.core.ring_leg(now, view, &ring);
+                let mut leg = self.core.ring_leg(now, view, &ring);
+                self.core.note_if_consulted(now, &mut leg);
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.sync_media(leg));
             }
@@ -460,6 +487,7 @@ impl CallControl {
             _ => {
                 let mut leg = self.core.adopted_leg(now, view);
                 leg.sip.late_offer_until = late_offer_until;
+                self.core.note_if_consulted(now, &mut leg);
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.adopt(now, leg));
                 self.leg_has_come(now, id);
@@ -482,6 +510,9 @@ impl CallControl {
             Some(TicketUse::Code(leg)) => self.with_leg(leg, |core, leg| {
                 core.code_decided(now, leg, result);
             }),
+            Some(TicketUse::EmergencyReport(call)) => {
+                self.core.emergency_reported(now, call, result)
+            }
             Some(TicketUse::LegIds) => self.core.leg_ids(&result),
             Some(TicketUse::Register(number)) => {
                 self.registrar.replicated(&mut self.core, now, number, result);
@@ -572,6 +603,7 @@ impl Core {
 
     /// Makes the wire follow what the log wants of a leg.
     pub(crate) fn reconcile(&mut self, now: Now, leg: &mut Leg) {
+        self.screen_caller(leg);
         self.follow_transfer(now, leg);
         self.answer_if_connected(now, leg);
         self.return_caller(now, leg);

@@ -22,7 +22,7 @@ use tandem_sip::{
 };
 
 use crate::{
-    emergency::Emergencies,
+    emergency::{Emergencies, ReturnCall},
     former::Former,
     incarnation::Incarnation,
     io::{Note, Output, Side, Ticket},
@@ -120,6 +120,12 @@ pub(crate) enum TicketUse {
     Former(LegId),
     /// The leg that a request in an unknown dialog names.
     Stray(ServerTx),
+    /// The registers are asked before an outside call.
+    Screening(LegId),
+    /// The phone of a return call.
+    ReturnCall(ReturnCall),
+    /// The report of the emergency call with this id.
+    EmergencyReport(u64),
     /// Nobody waits for the answer.
     Nothing,
 }

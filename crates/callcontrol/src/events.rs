@@ -14,12 +14,14 @@ use tandem_sip::{
 use crate::{
     CallControl,
     core::Core,
+    emergency::is_local,
     io::{Note, Now, Output},
     leg::{
         ConnectionState, Ending, Leg, Stage,
         home::{Standing, StrayRequest},
         reinvite::is_peers_own,
     },
+    replies::leg_of_contact,
     unowned::leg_named_in,
 };
 
@@ -48,13 +50,7 @@ impl CallControl {
 
     fn is_over_rate(&mut self, now: Now, source: &Flow, request: &Request) -> bool {
         let rate = match request.method {
-            Method::Invite
-                if request.to_tag().is_none()
-                    && (self.core.may_be_emergency(request)
-                        || self.core.may_be_return_call(request)) =>
-            {
-                &mut self.emergency_invites
-            }
+            _ if self.may_begin_emergency_call(request) => &mut self.emergency_invites,
             Method::Invite if request.to_tag().is_none() => &mut self.invites,
             Method::Register => &mut self.registers,
             _ => return false,
@@ -149,6 +145,12 @@ impl CallControl {
             Method::Register => {
                 self.registrar.register(&mut self.core, now, server_tx, request, source, to_tag);
             }
+            // Another node asks whether this one still has an emergency call.
+            Method::Options if let Some(leg) = leg_of_contact(&request.uri).filter(is_local) => {
+                let has_it = self.legs.contains_key(&leg);
+                let status = if has_it { StatusCode::OK } else { StatusCode::NOT_FOUND };
+                self.core.answer(now, server_tx, status);
+            }
             Method::Options => self.core.options(now, server_tx),
             Method::Bye | Method::Update | Method::Prack | Method::Notify => {
                 let status = StatusCode::CALL_OR_TRANSACTION_DOES_NOT_EXIST;
@@ -178,6 +180,7 @@ impl CallControl {
         if self.core.trial_responds(now, client_tx, response)
             || self.core.trunk_responds(now, client_tx, response)
             || self.core.checked_phone_responds(now, client_tx, response)
+            || self.core.searched_peer_responds(client_tx, response)
         {
             return;
         }

@@ -32,10 +32,10 @@ use tandem_cluster::{
     visits::playing::Question,
 };
 use tandem_flow::play::{Audio, Play};
+use tandem_numbers::Reader;
 use tandem_routing::{
     entity::SiteState,
-    name::Name,
-    settings::EmergencyRoute,
+    name::{CallerNumber, Name},
     time::ClusterTime,
     trunk::{Encryption, HostName},
 };
@@ -47,6 +47,7 @@ use tandem_sip::{
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
+use crate::dialling::{Help, help_for};
 pub use crate::trunks::{
     Check, Directory, Family, Finding, Found, Query, Resolved, TrialId, TrunkTest, Verdict,
 };
@@ -127,6 +128,8 @@ pub enum Input {
     PhoneFound { ticket: Ticket, account: Option<Box<PhoneAccount>> },
     /// The PIN that was looked up; `None`: no agent has that number and a PIN.
     PinFound { ticket: Ticket, pin: Option<AgentPin> },
+    /// What the registers say of a number.
+    Screened { ticket: Ticket, verdict: Screening },
     /// The leg that was looked up.
     LegFound {
         ticket: Ticket,
@@ -159,6 +162,16 @@ pub enum Input {
     /// This node goes over to a lone site's copy of the machine, or back to the cluster, and keeps its legs and phones. The
     /// views of all legs that it knows or owns follow, and then the lease.
     Crosses { grant: Grant, to: Side },
+}
+
+/// Whether a tenant's registers bar a number.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Screening {
+    Free,
+    /// The register of this list has it.
+    Listed(Name),
+    /// A register cannot be read now, so the number is not called.
+    Unknown,
 }
 
 /// An epoch that the log granted, with leg ids to begin with.
@@ -241,7 +254,8 @@ pub struct PhoneAccount {
     /// True while its agent is left to the other side of a cut.
     pub is_agent_away: bool,
     pub encryption: Encryption,
-    pub emergency: EmergencyRoute,
+    /// Present if it has dialled an emergency number.
+    pub help: Option<Help>,
     /// The name of the agent who is signed in at it.
     pub signed_in: Option<Name>,
 }
@@ -249,7 +263,12 @@ pub struct PhoneAccount {
 impl PhoneAccount {
     /// The answer to [`Output::LookUp`].
     #[must_use]
-    pub fn of(machine: &Machine, user: &Name) -> Option<Box<Self>> {
+    pub fn of(
+        machine: &Machine,
+        node: &Reader,
+        user: &Name,
+        dialled: Option<&str>,
+    ) -> Option<Box<Self>> {
         let own = machine.queue().agent_of_user(user).map(|agent| (agent.id.into(), agent.tenant));
         let shared = || machine.queue().phone_of_user(user).map(|phone| (phone.id, phone.tenant));
         let (phone, tenant) = own.or_else(shared)?;
@@ -260,7 +279,7 @@ impl PhoneAccount {
             tenant,
             seated,
             encryption: machine.encryption_of(seated, [phone]),
-            emergency: machine.emergency_route(phone),
+            help: dialled.and_then(|text| help_for(machine, node, (phone, tenant), text)),
             signed_in: agent.map(|agent| agent.name.clone()),
             credential: machine.credentials().get(&phone).cloned(),
             bindings: machine.bindings_at(phone).cloned().collect(),
@@ -293,7 +312,7 @@ impl AgentPin {
 pub enum Output {
     /// Send a SIP message.
     Transmit(Transmit),
-    /// Put a command into the log; answer with [`Input::Proposed`].
+    /// Put a command into the log, after [`crate::dialling::read_command`]; answer with [`Input::Proposed`].
     Propose {
         /// The answer comes back with this ticket.
         ticket: Ticket,
@@ -305,7 +324,9 @@ pub enum Output {
     /// Ask a relay; answer with [`Input::Media`].
     Media(Box<MediaRequest>),
     /// Look up the phone that registers as this user; answer with [`Input::PhoneFound`].
-    LookUp { ticket: Ticket, user: Name },
+    LookUp { ticket: Ticket, user: Name, dialled: Option<CallerNumber> },
+    /// Look an outside number up in its tenant's registers; answer with [`Input::Screened`].
+    Screen { ticket: Ticket, tenant: TenantId, number: CallerNumber },
     /// Look up the PIN of the agent with this number; answer with [`Input::PinFound`].
     LookUpPin { ticket: Ticket, tenant: TenantId, number: String },
     /// Look a leg up; answer with [`Input::LegFound`].
@@ -642,6 +663,8 @@ pub enum Note {
     AudioFromElsewhere { leg: LegId, described: Endpoint, from: Endpoint },
     /// A peer is not heard: audio comes from where it should not.
     AudioRefused { leg: LegId, described: Option<Endpoint>, from: Endpoint },
+    /// An outside number was not called, because of a register.
+    Screened { leg: LegId, verdict: Screening },
     /// What an agent asked for by keys or REFER was refused.
     TransferRefused { leg: LegId, why: String },
     /// A feature code was refused, which a phone dialled from there.

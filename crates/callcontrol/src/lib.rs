@@ -10,11 +10,13 @@
 //! session_timer, ending, takeover), per part (media, stream, facts, record), and for what phones ask (asks, keys,
 //! refer, phone_calls). `turns` paces takeovers,
 //! `removals` ends relay sessions, `former` remembers legs that are gone, `unowned` ends calls without an
-//! owner, `registrar` registers phones, and `trunks` looks after the configured trunks.
+//! owner, `registrar` registers phones, `trunks` looks after the configured trunks, `dialling` reads what agents dial, and
+//! `emergency` makes the calls that need no log.
 
 mod control;
 mod core;
 mod derive;
+pub mod dialling;
 pub mod duties;
 mod emergency;
 mod events;

@@ -332,3 +332,17 @@ pub const EMERGENCY_RING: Duration = Duration::from_secs(600);
 /// Time for a trunk to say more than `100 Trying` to an emergency call, while another address is left to try.
 /// At the limit: that address is tried.
 pub const EMERGENCY_RINGS_WITHIN: Duration = Duration::from_secs(8);
+/// Time for the node at which a phone is registered to ring it for a return call.
+/// At the limit: the node that has the rescuers' call rings the phone itself.
+pub const OTHER_NODE_RINGS_WITHIN: Duration = Duration::from_secs(2);
+/// Time for a lost node to say that it still has an emergency call. The question is repeated once in it.
+/// At the limit: the call is taken over, if its peers have answered.
+pub const LOST_NODE_ANSWERS_WITHIN: Duration = Duration::from_millis(700);
+/// How often the peers of a lost node's emergency call are asked.
+pub const EMERGENCY_SEARCH_EVERY: Duration = Duration::from_secs(5);
+/// For how long they are asked.
+/// At the limit: the call counts as ended, so that its agent gets offers and drills can run.
+pub const EMERGENCY_SEARCH_MAX: Duration = Duration::from_secs(600);
+/// How often a node asks its relay again for the socket of an emergency call.
+/// At the limit: the call gets 503, so that the phone tries its next node.
+pub const EMERGENCY_RELAY_TRIES: u32 = 5;

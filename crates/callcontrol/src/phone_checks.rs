@@ -118,24 +118,29 @@ impl Core {
     }
 
     fn check_phone(&mut self, now: Now, agent: AgentId, phone: &PhoneTarget) {
+        let Some((client_tx, hop)) = self.send_options(now, phone) else { return };
+        let asked = AskedPhone { agent, contact_uri: phone.contact_uri.clone(), hop };
+        self.phone_checks.asked.insert(client_tx, asked);
+        if let Some(checked) = self.phone_checks.phones.get_mut(&agent) {
+            checked.state = Check::Asked(phone.source.clone());
+        }
+    }
+
+    /// Asks a peer outside of any dialog whether it is there.
+    pub(crate) fn send_options(&mut self, now: Now, peer: &PhoneTarget) -> Option<(ClientTx, Hop)> {
         let own = uri_of("tandem", &self.settings.realm);
-        let target = Uri::parse(&phone.contact_uri).unwrap_or_else(|_| own.clone());
+        let target = Uri::parse(&peer.contact_uri).unwrap_or_else(|_| own.clone());
         let (mut from, to) = (NameAddr::from_uri(own), NameAddr::from_uri(target.clone()));
         from.set_tag(self.prng.token());
         let options =
             Request::new(Method::Options, target, from, to, CallId::random(&mut self.prng), 1);
-        let (peer, transport) = phone_address(phone, self.settings.udp);
-        let hop = self.hop(sip_transport(transport), peer, None);
+        let (at, transport) = phone_address(peer, self.settings.udp);
+        let hop = self.hop(sip_transport(transport), at, None);
         match self.sip.send_request(now.instant, options, &hop, NO_OWNER) {
-            Ok(client_tx) => {
-                let asked = AskedPhone { agent, contact_uri: phone.contact_uri.clone(), hop };
-                self.phone_checks.asked.insert(client_tx, asked);
-                if let Some(checked) = self.phone_checks.phones.get_mut(&agent) {
-                    checked.state = Check::Asked(phone.source.clone());
-                }
-            }
+            Ok(client_tx) => Some((client_tx, hop)),
             Err(error) => {
-                self.note(Note::Unexpected { what: format!("a phone was not checked: {error}") });
+                self.note(Note::Unexpected { what: format!("a peer was not checked: {error}") });
+                None
             }
         }
     }

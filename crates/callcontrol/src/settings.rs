@@ -7,11 +7,12 @@ use std::{
 };
 
 use tandem_cluster::{ids::NodeId, node::RelayRecord, seal::ClusterKey};
+use tandem_numbers::Reader;
 use tandem_routing::name::Name;
 pub use tandem_rtp::network::{Network, NetworkError};
 use tandem_sip::{
     auth::Algorithm, dialog::session_timer::SessionTimerPolicy, identity::Trust,
-    numbering::NumberPlan, transaction::Transport,
+    transaction::Transport,
 };
 
 /// Settings of one node's call control.
@@ -40,8 +41,8 @@ pub struct Settings {
     pub cluster_key: ClusterKey,
     /// The relay beside this node.
     pub relay: RelayRecord,
-    /// How numbers are read.
-    pub numbers: NumberPlan,
+    /// How numbers are read where no dial region is set.
+    pub numbers: Reader,
     /// The trunks whose calls are admitted.
     pub trunks: Vec<Trunk>,
     /// Session timers; `None`: not asked for.

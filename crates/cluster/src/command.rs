@@ -429,6 +429,8 @@ pub enum Reply {
         facts: u64,
         now: ClusterTime,
     },
+    /// The id of a register's load.
+    LoadBegun(crate::ids::Ordinal),
 }
 
 #[cfg(test)]

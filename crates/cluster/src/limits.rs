@@ -323,8 +323,33 @@ pub const PROMISED_AHEAD_MS_MAX: u64 = 90 * 86_400_000;
 pub const LIMIT_REPORTED_MS: u64 = 900_000;
 
 /// Emergency calls that are listed.
-/// At the limit: the oldest goes. Its events stay in the history.
+/// At the limit: the oldest of the phone with the most calls goes. Its events stay in the history.
 pub const EMERGENCY_CALLS_MAX: usize = 1_000;
+
+/// Emergency calls that the log knows to run at once.
+/// At the limit: further ones go out as always, but no other node takes them over.
+pub const RUNNING_EMERGENCIES_MAX: usize = 500;
+
+/// How long rescuers ring whom an agent has consulted, in milliseconds.
+/// At the limit: the agent is back with the caller.
+pub const RESCUERS_RING_MS: u64 = 600_000;
+
+/// Numbers in the registers of one tenant. A load that replaces another needs room for both.
+/// At the limit: the load is refused, and the earlier one stays.
+pub const REGISTERED_PER_TENANT_MAX: u64 = 600_000_000;
+/// Numbers in the registers of all tenants. Each takes about two bytes of every node's disk.
+/// At the limit: the load is refused, and the earlier one stays.
+pub const REGISTERED_MAX: u64 = 2_000_000_000;
+/// Loads that the registers of one tenant consist of. Each is read before an outside call.
+/// At the limit: the load is refused. Load all files of a list at once.
+pub const REGISTER_LOADS_MAX: usize = 64;
+/// Numbers in one part of a load, as the API takes it.
+/// At the limit: refused. Send further parts.
+pub const REGISTER_PART_NUMBERS_MAX: usize = 100_000;
+/// A node reads so many numbers to find one.
+pub const REGISTER_BLOCK_NUMBERS_MAX: usize = 2_048;
+const _: () =
+    assert!(REGISTER_BLOCK_NUMBERS_MAX * 10 + 100 <= COMMAND_BYTES_MAX, "a block fits a command");
 
 /// For how long after an emergency call began a call to its shown number rings its phone, in milliseconds.
 pub const EMERGENCY_RETURN_MS: u64 = 3 * 3_600_000;

@@ -50,8 +50,11 @@ use crate::{
     node::{Checkpoint, Duty, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
     outgoing::{
-        InternalLeg, Outgoing, OutgoingInterval, OutsideLeg, Promise, Usage,
+        InternalLeg, Outgoing, OutgoingInterval, OutsideLeg, Promise, Ranges, Usage,
+        consulted::ConsultedEmergency,
         emergency::EmergencyCall,
+        registers::{Register, RegisteredCaller},
+        running::RunningEmergency,
     },
     prompt::{Part, Prompt, Sound},
     recording::{
@@ -211,6 +214,14 @@ machine_tables! {
             former_standbys: FormerStandby { alone: Local, erasure: NoCaller, index: Plain, call: None },
             contest_origins: ContestOrigin { alone: Local, erasure: NoCaller, index: Plain, call: None },
             hours_before: HourBefore { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            ranges: Ranges { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            /// A register protects a caller after their erasure too.
+            registers: Register { alone: Read, erasure: Kept, index: Plain, call: None },
+            /// Their nodes report them to each side by itself.
+            running_emergencies: RunningEmergency { alone: Local, erasure: Passing, index: Plain, call: None },
+            consulted_emergencies: ConsultedEmergency { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
+            /// A lone site promises no callbacks.
+            registered_callers: RegisteredCaller { alone: Local, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -451,6 +462,7 @@ impl Machine {
     /// Brings all other rows into line with a command, whose events begin at `event_count`.
     pub(crate) fn follow_command(&mut self, event_count: usize, events: &mut Vec<Event>) {
         self.follow_standbys(events);
+        self.pause_for_emergencies(events);
         self.compose(event_count, events);
         let composed = events.len();
         self.take_over(events);
@@ -459,6 +471,12 @@ impl Machine {
         self.follow_visits(events);
         self.follow_monitoring(events);
         self.follow_internal_legs(events);
+        if self.has_emergency_call() {
+            let composed = events.len();
+            self.pause_for_emergencies(events);
+            self.spare_emergency_calls(events);
+            self.compose(composed, events);
+        }
         self.keep_records(events.get(event_count..).unwrap_or_default());
         self.withhold_figures();
     }

@@ -261,6 +261,10 @@ pub enum Rejection {
     SiteMustNotBeAlone,
     #[error("this site serves alone, and none of its agents can take a caller of this number")]
     SiteMustHaveAgent,
+    #[error("this load has been replaced or removed meanwhile; run `tandem callers load` again")]
+    LoadMustRun,
+    #[error("the list {0} has no register; `tandem callers list` shows those that have one")]
+    RegisterMustExist(Name),
 }
 
 fn explain_malformed(stored: &str) -> String {

@@ -17,6 +17,7 @@ use crate::{
     },
     ids::{AgentId, ContactId, PhoneId},
     machine::Machine,
+    outgoing::consulted::ConsultedEmergency,
     view::Bridge,
 };
 
@@ -43,6 +44,14 @@ pub struct SipView {
     pub is_internal: bool,
     /// True while this leg rings for a call that an agent has placed.
     pub is_placed: bool,
+    /// Present on the leg of rescuers whom an agent has consulted.
+    pub emergency: Option<Box<ConsultedEmergency>>,
+    /// True while rescuers are a party of the leg's call.
+    pub is_with_rescuers: bool,
+    /// True for a caller whose agent waits for rescuers to answer. The caller's end would cancel that call, so it must wait.
+    pub awaits_rescuers: bool,
+    /// The number that must be looked up in its tenant's registers: an outside one before it rings, or a caller's.
+    pub to_screen: Option<CallerNumber>,
 }
 
 /// What an agent learns of a call before they answer it.
@@ -58,9 +67,11 @@ pub struct Shown {
 impl Leg {
     /// True when this leg goes to that outside number.
     pub(crate) fn calls_outside(&self, number: &str) -> bool {
-        let uri = self.invitation.as_ref().map(|invitation| &invitation.target.contact_uri);
-        self.role == LegRole::Outside
-            && uri.and_then(|uri| uri.split([':', '@']).nth(1)) == Some(number)
+        self.role == LegRole::Outside && self.invited_number() == Some(number)
+    }
+
+    fn invited_number(&self) -> Option<&str> {
+        self.invitation.as_ref()?.target.contact_uri.split([':', '@']).nth(1)
     }
 
     /// True for a caller who waits in early media, as far as the log knows.
@@ -77,14 +88,27 @@ impl Machine {
     pub(crate) fn sip_view(&self, leg: &Leg) -> SipView {
         let trunk = self.trunk_legs().get(&leg.id).cloned();
         let is_internal = self.internal_legs().contains(&leg.id);
-        let view =
-            SipView { trunk, is_internal, passed: self.passed_to(leg), ..SipView::default() };
+        let view = SipView {
+            trunk,
+            is_internal,
+            passed: self.passed_to(leg),
+            emergency: self.consulted_emergencies().get(&leg.id).cloned().map(Box::new),
+            is_with_rescuers: self.is_with_rescuers(leg.contact),
+            awaits_rescuers: leg.role == LegRole::Caller
+                && self.consults_rescuers_who_ring(leg.contact),
+            ..SipView::default()
+        };
         if leg.phase != LegPhase::Inviting {
-            return SipView { connected: self.connected(leg).map(Box::new), ..view };
+            return SipView {
+                connected: self.connected(leg).map(Box::new),
+                to_screen: self.caller_to_screen(leg),
+                ..view
+            };
         }
         let caller = self.callers_leg(leg.contact);
         SipView {
             shown: self.shown(leg, self.now()),
+            to_screen: self.number_to_screen(leg),
             is_forwarded: self.rings_for_flow(leg.contact, leg.id).is_some(),
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
@@ -95,6 +119,25 @@ impl Machine {
                 && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),
             ..view
         }
+    }
+
+    fn caller_to_screen(&self, leg: &Leg) -> Option<CallerNumber> {
+        if leg.role != LegRole::Caller
+            || self.registers().is_empty()
+            || leg.invitation.is_some()
+            || self.is_alone()
+        {
+            return None;
+        }
+        let caller = &self.queue.contacts().get(&leg.contact)?.caller;
+        (caller.is_dialable() && !self.registers_in_force(leg.tenant).is_empty())
+            .then(|| caller.clone())
+    }
+
+    fn number_to_screen(&self, leg: &Leg) -> Option<CallerNumber> {
+        let is_due = self.outside_legs().contains(&(leg.tenant, leg.id))
+            && !self.registers_in_force(leg.tenant).is_empty();
+        if is_due { leg.invited_number().map(CallerNumber::new) } else { None }
     }
 
     /// What an agent and the shared phones at which they sit ask for together. `always` outranks `never`.

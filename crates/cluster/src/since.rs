@@ -10,8 +10,9 @@ use tandem_routing::{
     versions::{
         ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE,
         EARLIER_BINDINGS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, LOOPS_SINCE,
-        MESSAGES_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE,
-        REFUSALS_SINCE, SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE,
+        REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, SUCCESSION_SINCE,
+        TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -28,7 +29,7 @@ use crate::{
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     drills::{DrillCommand, Kind, Step},
     history::HistoryCommand,
-    outgoing::OutgoingCommand,
+    outgoing::{OutgoingCommand, registers::RegisterCommand, running::RunningCommand},
     prompt::{Languages, PromptCommand},
     recording::{
         RecordingCommand, Unfit,
@@ -190,9 +191,24 @@ impl Command {
                 MergeCommand::Register(_) => UNNOTICED_STINT_SINCE,
                 MergeCommand::Succeed => SUCCESSION_SINCE,
             },
-            Self::Outgoing(command) => match **command {
-                OutgoingCommand::Call { .. }
-                | OutgoingCommand::WrongNumber(_)
+            Self::Outgoing(command) => match &**command {
+                OutgoingCommand::Call { target, .. } => target.since().max(OUTGOING_SINCE),
+                OutgoingCommand::PutRanges(_)
+                | OutgoingCommand::CallerIsRegistered(_)
+                | OutgoingCommand::Register {
+                    command:
+                        RegisterCommand::Begin { .. }
+                        | RegisterCommand::Append { .. }
+                        | RegisterCommand::Finish { .. }
+                        | RegisterCommand::Remove { .. },
+                    ..
+                } => NUMBER_PLANS_SINCE,
+                OutgoingCommand::Running(
+                    RunningCommand::Report(_)
+                    | RunningCommand::Take { .. }
+                    | RunningCommand::GiveUp { .. },
+                ) => RUNNING_EMERGENCIES_SINCE,
+                OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Promise { .. }
                 | OutgoingCommand::CancelPromise { .. }
                 | OutgoingCommand::NoteEmergency(_) => OUTGOING_SINCE,
@@ -314,6 +330,7 @@ impl Target {
     fn since(&self) -> u16 {
         match self {
             Self::Agent(_) | Self::Queue(_) | Self::Dialled { .. } => CONVERSATIONS_SINCE,
+            Self::Emergency(_) => RUNNING_EMERGENCIES_SINCE,
         }
     }
 }

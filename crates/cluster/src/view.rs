@@ -209,6 +209,9 @@ impl Machine {
     pub(crate) fn ring_time(&self, leg: &Leg) -> Millis {
         let contact = self.queue.contacts().get(&leg.contact);
         match contact.and_then(|contact| self.queue.queues().get(&contact.queue)) {
+            _ if self.consulted_emergencies().contains(&leg.id) => {
+                Millis(crate::limits::RESCUERS_RING_MS)
+            }
             Some(queue) if leg.role == LegRole::Outside => queue.rules.callback.ring,
             Some(queue) => queue.ring,
             None => self.rings_for_flow(leg.contact, leg.id).unwrap_or(Millis(0)),
@@ -248,12 +251,14 @@ impl Machine {
         Some(Bridge { leg: other.id, media, relay })
     }
 
-    fn sip_of(&self, node: NodeId, transport: Transport) -> Option<Endpoint> {
+    #[must_use]
+    pub fn sip_of(&self, node: NodeId, transport: Transport) -> Option<Endpoint> {
         let endpoints = &self.nodes.get(&node)?.sip;
         endpoints.iter().find(|sip| sip.transport == transport).map(|sip| sip.at.clone())
     }
 
-    pub(crate) fn relay_record(&self, relay: &Name) -> Option<RelayRecord> {
+    #[must_use]
+    pub fn relay_record(&self, relay: &Name) -> Option<RelayRecord> {
         self.node_of_relay(relay).and_then(|node| node.relay.clone())
     }
 }

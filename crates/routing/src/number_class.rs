@@ -1,7 +1,9 @@
 //! Which outside numbers are national, foreign or premium.
 //!
-//! The tables decide inside the log, so every node must have the same ones: a change needs a new machine version. That is
-//! why they are not a library's (ADR 36).
+//! That is decided inside the log, so every node must go by the same [`NumberRanges`]. They are a row, which the leader
+//! renews from its release's data (ADR 23). Until a cluster has that row, it goes by the tables of release 0.3.0.
+
+use std::sync::LazyLock;
 
 use serde::{Deserialize, Serialize};
 
@@ -32,29 +34,82 @@ impl NumberClass {
             Self::Premium => "premium",
         }
     }
+}
+
+/// The ranges of numbers that cost more than their country's code suggests.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NumberRanges {
+    /// It rises with each renewal.
+    pub release: u64,
+    pub premium: Vec<PremiumRange>,
+    /// How the numbers begin of countries that share their code with a larger one.
+    pub apart: Vec<String>,
+    /// The codes of countries whose numbers may go on with a zero, as `+39`.
+    pub with_zeros: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PremiumRange {
+    pub beginning: String,
+    /// Bit n is set if the numbers with n digits belong to it.
+    pub lengths: u32,
+}
+
+impl NumberRanges {
+    /// Old entries were decided by these, so they never change.
+    #[must_use]
+    pub fn first() -> &'static Self {
+        static FIRST: LazyLock<NumberRanges> = LazyLock::new(|| {
+            let words = |table: &'static str| table.split_ascii_whitespace().map(str::to_owned);
+            let range = |beginning: String| {
+                // Dublin's numbers begin like Ireland's premium ones, and are two digits shorter.
+                let dublin = if beginning == "+35315" { 1 << "35315550100".len() } else { 0 };
+                PremiumRange { beginning, lengths: !dublin }
+            };
+            NumberRanges {
+                release: 0,
+                premium: words(PREMIUM).map(range).collect(),
+                apart: words(SHARING_A_CODE).collect(),
+                with_zeros: vec!["+39".to_owned()],
+            }
+        });
+        &FIRST
+    }
 
     /// The classes of an international number: national or foreign, and perhaps premium too.
-    pub fn of<'a>(number: &str, mut countries: impl Iterator<Item = &'a str>) -> Vec<Self> {
-        let own_range = range_of(SHARING_A_CODE, number).unwrap_or_default();
-        let is_national = countries.any(|it| number.starts_with(it) && it.len() >= own_range.len());
-        let place = if is_national { Self::National } else { Self::Foreign };
-        [place].into_iter().chain(premium_range(number).map(|_| Self::Premium)).collect()
+    pub fn classes_of<'a>(
+        &self,
+        number: &str,
+        mut countries: impl Iterator<Item = &'a str>,
+    ) -> Vec<NumberClass> {
+        let own_range = self.apart.iter().find(|range| number.starts_with(*range));
+        let telling = own_range.map_or(0, String::len);
+        let is_national = countries.any(|code| number.starts_with(code) && code.len() >= telling);
+        let place = if is_national { NumberClass::National } else { NumberClass::Foreign };
+        let is_premium = self.spellings(number).iter().any(|it| self.premium_range(it).is_some());
+        [place].into_iter().chain(is_premium.then_some(NumberClass::Premium)).collect()
     }
-}
 
-fn range_of(table: &'static str, number: &str) -> Option<&'static str> {
-    table.split_ascii_whitespace().find(|range| number.starts_with(range))
-}
+    /// The beginning of the widest premium range that has this number.
+    pub(crate) fn premium_range(&self, number: &str) -> Option<&str> {
+        let length = 1 << number.len().saturating_sub(1).min(u32::BITS as usize - 1);
+        let ranges = self.premium.iter().filter(|range| range.lengths & length != 0);
+        let beginnings = ranges.map(|range| range.beginning.as_str());
+        beginnings.filter(|start| number.starts_with(start)).min_by_key(|start| start.len())
+    }
 
-pub(crate) fn premium_range(number: &str) -> Option<&'static str> {
-    // Dublin's numbers begin like Ireland's premium ones, and are two digits shorter.
-    let is_dublin = number.starts_with("+3531") && number.len() == "+35315550100".len();
-    if is_dublin { None } else { range_of(PREMIUM, number) }
+    /// The number itself, and what carriers make of it.
+    #[must_use]
+    pub fn spellings(&self, number: &str) -> Vec<String> {
+        let keeps_zeros = self.with_zeros.iter().any(|code| number.starts_with(code));
+        let plain = (!keeps_zeros).then(|| without_trunk_zeros(number));
+        [number.to_owned()].into_iter().chain(plain.filter(|plain| plain != number)).collect()
+    }
 }
 
 /// A number without the zeros that people keep behind a country's code. Carriers leave them out too, so a rule about
 /// `+449` must also hold for `+4409`.
-pub(crate) fn without_trunk_zeros(number: &str) -> String {
+fn without_trunk_zeros(number: &str) -> String {
     let length = match number.get(1..3).and_then(|two| two.parse::<u8>().ok()) {
         Some(10..=19 | 70..=79) => 2,
         Some(
@@ -100,7 +155,8 @@ mod tests {
             ("+1", "+18765550100", &[Foreign]),
             ("+1876", "+18765550100", &[National]),
         ] {
-            assert_eq!(NumberClass::of(number, [country].into_iter()), classes, "{number}");
+            let found = NumberRanges::first().classes_of(number, [country].into_iter());
+            assert_eq!(found, classes, "{number}");
         }
     }
 

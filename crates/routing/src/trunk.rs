@@ -40,6 +40,7 @@ pub struct Trunk {
     pub check_every: Option<Millis>,
     pub numbers_in: NumberFormat,
     pub numbers_out: NumberFormat,
+    pub dial_region: Option<String>,
     pub dialled_in: DialledIn,
     /// `None`: the number that the caller dialled.
     pub shown_number: Option<String>,
@@ -145,6 +146,7 @@ impl Trunk {
             check_every: Some(Millis(whole(&trunk::CHECK_EVERY_MS))).filter(|every| every.0 > 0),
             numbers_in: chosen(NumberFormat::ALL, &trunk::NUMBERS_IN, values),
             numbers_out: chosen(NumberFormat::ALL, &trunk::NUMBERS_OUT, values),
+            dial_region: text(&trunk::DIAL_REGION).map(str::to_owned),
             dialled_in: chosen(DialledIn::ALL, &trunk::DIALLED_IN, values),
             shown_number: text(&trunk::SHOWN_NUMBER).map(str::to_owned),
             shown_in: chosen(ShownIn::ALL, &trunk::SHOWN_IN, values),

@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 21 } else { 20 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 22 } else { 21 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -122,3 +122,7 @@ pub const REFUSALS_SINCE: u16 = 19;
 pub const MISSING_ROWS_SINCE: u16 = 19;
 /// A merge follows what a caller has done at either side while the sites were apart.
 pub const MERGED_COURSE_SINCE: u16 = 20;
+/// Dial regions, short numbers, several do-not-call lists and their registers, and the ranges of numbers as a row.
+pub const NUMBER_PLANS_SINCE: u16 = 21;
+/// The log knows the emergency calls that run, and an agent can consult an emergency number.
+pub const RUNNING_EMERGENCIES_SINCE: u16 = 21;

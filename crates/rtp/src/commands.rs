@@ -1,7 +1,8 @@
 //! Tells an agent's commands from the keys that are meant for the other party.
 //!
 //! A command is `*0`, `*3`, `*4` or one of `*6` to `*9`, or else `*1` or `*2` with all keys up to `#`. The leg's owner reads the same keys
-//! and acts on them. It would be too late to hold them back, so the relay does that.
+//! and acts on them. It would be too late to hold them back, so the relay does that. Two stars send one
+//! star, and let the next key pass.
 
 use crate::{dtmf::Digit, limits::COMMAND_KEYS_APART_US, time::MonotonicTime};
 
@@ -16,6 +17,8 @@ pub(crate) struct Passage {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Typed {
     Star,
+    /// Two stars have sent one, and the next key passes too.
+    Escaped,
     Target,
 }
 
@@ -34,6 +37,8 @@ impl Commands {
     pub(crate) fn judge(&mut self, now: MonotonicTime, digit: Digit) -> Passage {
         let before = self.open.map(|(typed, _)| typed);
         let (next, passes) = match (before, digit.as_char()) {
+            (Some(Typed::Escaped), _) => (None, true),
+            (Some(Typed::Star), '*') => (Some(Typed::Escaped), true),
             (_, '*') => (Some(Typed::Star), false),
             (Some(Typed::Star), '0' | '3' | '4' | '6'..='9') | (Some(Typed::Target), '#') => {
                 (None, false)
@@ -44,7 +49,7 @@ impl Commands {
             (Some(Typed::Star) | None, _) => (None, true),
         };
         self.open = next.map(|typed| (typed, now));
-        let frees_star = before == Some(Typed::Star) && (passes || next == Some(Typed::Star));
+        let frees_star = before == Some(Typed::Star) && passes && next.is_none();
         Passage { frees_star, passes }
     }
 

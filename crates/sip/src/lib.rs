@@ -21,7 +21,6 @@ pub mod dialog;
 pub mod identity;
 pub mod limits;
 pub mod message;
-pub mod numbering;
 pub mod prng;
 pub mod redact;
 pub mod sdp;

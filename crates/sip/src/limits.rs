@@ -143,3 +143,7 @@ const _: () = {
     assert!(UDP_REQUEST_BYTES_MAX < MESSAGE_BYTES_MAX, "a UDP request is a message");
     assert!(TIMERS_PER_CALL_MAX > TIMERS_PER_TRANSACTION_MAX, "one call can end a transaction");
 };
+
+/// Levels of multipart bodies within each other.
+/// At the limit: deeper parts are not read.
+pub const MULTIPART_DEPTH_MAX: usize = 3;

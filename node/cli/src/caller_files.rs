@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tandem_numbers::Reader;
 use tandem_routing::name::Name;
-use tandem_sip::numbering::NumberPlan;
 
 use super::{CliError, output};
 use tandem_node::{
@@ -21,17 +21,19 @@ pub(super) struct Entry {
 /// Refuses what is no number, before anything is sent: a list is changed as a whole or not at all. An error tells the line,
 /// and no number.
 pub(super) fn check(place: &str, caller: &str) -> Result<(), CliError> {
-    let read = entry(&NumberPlan::default(), caller);
+    let read = entry(&Reader::default(), caller);
     read.map(|_| ())
         .map_err(|error| CliError::Local(format!("{place} {error}; nothing was changed")))
 }
 
 fn is_caller(text: &str) -> bool {
-    entry(&NumberPlan::default(), text).is_ok()
+    entry(&Reader::default(), text).is_ok()
 }
 
 /// How words in titles of columns with telephone numbers begin, in small letters.
 const TITLES: [&str; 7] = ["tel", "mobil", "caller", "cell", "handy", "rufnummer", "msisdn"];
+/// So many lines of a table tell which columns have numbers.
+const SAMPLE_LINES: usize = 10_000;
 /// Lines that may stand above the names of the columns: a heading, a date.
 const HEADINGS_MAX: usize = 5;
 
@@ -41,32 +43,71 @@ fn names_callers(title: &str) -> bool {
     title.contains("phone") || title.split(|sign: char| !sign.is_alphabetic()).any(is_one)
 }
 
-/// One caller a line; of a table the column with the callers' numbers.
-pub(super) fn one_a_line(text: &str) -> Result<Vec<Entry>, CliError> {
+/// One caller a line; of a table the columns with the callers' numbers.
+pub(super) fn one_a_line(text: &str, reader: &Reader) -> Result<Vec<Entry>, CliError> {
     let mut lines = lines::lines(text);
-    let titles = drop_title(&mut lines, |line| line.cells.iter().any(|cell| is_caller(cell)));
-    let cell = |line: &Line, column: usize| line.cells.get(column).cloned().unwrap_or_default();
-    let columns = lines.iter().map(|line| line.cells.len()).max().unwrap_or_default();
-    let column = match columns {
-        0 | 1 => 0,
-        // It looks at each column of each line, so a sample must do.
-        _ => column_of_callers(&lines[..lines.len().min(10_000)], &titles, columns)?,
-    };
-    let entry = |line: &Line| Entry { line: Some(line.number), caller: cell(line, column) };
-    let entries: Vec<Entry> = lines.iter().map(entry).collect();
-    if columns < 2 {
-        return Ok(entries);
+    let titles = drop_titles(&mut lines);
+    let entry = |line: &Line, caller: String| Entry { line: Some(line.number), caller };
+    if has_area_first(&lines, reader) {
+        return Ok(lines
+            .iter()
+            .map(|line| entry(line, line.cells.iter().take(2).map(String::as_str).collect()))
+            .collect());
     }
-    let (named, without): (Vec<Entry>, Vec<Entry>) =
-        entries.into_iter().partition(|entry| !entry.caller.is_empty());
-    if !without.is_empty() {
-        output::say(&format!("{} lines have no number in that column", without.len()));
+    let columns = columns_of_callers(&lines, &titles)
+        .map_err(|why| CliError::Local(format!("{why}; nothing was changed")))?;
+    if columns.is_empty() {
+        return Ok(lines.iter().map(|line| entry(line, line.cells.concat())).collect());
     }
-    Ok(named)
+    let (mut entries, mut without) = (Vec::new(), 0);
+    for line in &lines {
+        let before = entries.len();
+        let cells = columns
+            .iter()
+            .filter_map(|column| line.cells.get(*column))
+            .filter(|cell| !cell.is_empty());
+        entries.extend(cells.map(|cell| entry(line, cell.clone())));
+        without += usize::from(entries.len() == before);
+    }
+    if without > 0 {
+        output::say(&format!("{without} lines have no number in that column"));
+    }
+    Ok(entries)
 }
 
-/// Account numbers and dates look like callers as well: the title decides, then how the numbers begin.
-fn column_of_callers(lines: &[Line], titles: &[String], columns: usize) -> Result<usize, CliError> {
+/// Takes away the lines before the first caller, and returns the names of the columns.
+pub(super) fn drop_titles(lines: &mut Vec<Line>) -> Vec<String> {
+    drop_title(lines, |line| line.cells.iter().any(|cell| is_caller(cell)))
+}
+
+/// True for a table that has an area code, and then the rest of the number. Without a region, that is North America's.
+pub(super) fn has_area_first(lines: &[Line], reader: &Reader) -> bool {
+    let is_divided = |line: &&Line| match line.cells.as_slice() {
+        [area, rest]
+            if [area, rest].iter().all(|cell| cell.bytes().all(|digit| digit.is_ascii_digit())) =>
+        {
+            match reader.plan {
+                Some(_) => {
+                    reader.read_whole(rest).is_err()
+                        && reader.read_whole(&format!("{area}{rest}")).is_ok()
+                }
+                None => (area.len(), rest.len()) == (3, 7),
+            }
+        }
+        _ => false,
+    };
+    let sample = &lines[..lines.len().min(SAMPLE_LINES)];
+    sample.iter().filter(is_divided).count() * 2 > sample.len()
+}
+
+/// There are none if the lines are no table. Account numbers and dates look like callers as well: the titles decide, then how
+/// the numbers begin.
+pub(super) fn columns_of_callers(lines: &[Line], titles: &[String]) -> Result<Vec<usize>, String> {
+    let columns = lines.iter().map(|line| line.cells.len()).max().unwrap_or_default();
+    if columns < 2 {
+        return Ok(Vec::new());
+    }
+    let lines = &lines[..lines.len().min(SAMPLE_LINES)];
     let cells = |column: usize| {
         let cells = lines.iter().filter_map(move |line| line.cells.get(column));
         cells.filter(|cell| !cell.is_empty())
@@ -81,26 +122,37 @@ fn column_of_callers(lines: &[Line], titles: &[String], columns: usize) -> Resul
         found = (0..columns).filter(is_titled).collect();
     }
     let is_written_out = |column: &usize| cells(*column).all(|cell| cell.starts_with('+'));
-    let ways: [&dyn Fn(&usize) -> bool; 3] = [&|_| true, &is_titled, &is_written_out];
-    for fits in ways {
-        let mut fitting = found.iter().copied().filter(|column| fits(column));
-        if let (Some(column), None) = (fitting.next(), fitting.next()) {
-            let name = match title(column).as_str() {
-                "" => (column + 1).to_string(),
-                title => format!("{} ({title})", column + 1),
-            };
-            output::say(&format!("callers are taken from column {name}"));
-            return Ok(column);
+    let those = |fits: &dyn Fn(&usize) -> bool| {
+        found.iter().copied().filter(|column| fits(column)).collect::<Vec<_>>()
+    };
+    let chosen = match (those(&|_| true), those(&is_titled), those(&is_written_out)) {
+        // A column with such a title may be empty in the sample.
+        (_, titled, _) if !titled.is_empty() => (0..columns)
+            .filter(|column| {
+                titled.contains(column) || is_titled(column) && cells(*column).next().is_none()
+            })
+            .collect(),
+        (one, ..) | (.., one) if one.len() == 1 => one,
+        (all, ..) if all.is_empty() => {
+            return Err("no column of this table has telephone numbers".to_owned());
         }
-    }
-    let found: Vec<String> = found.iter().map(|column| (column + 1).to_string()).collect();
-    Err(CliError::Local(match found.len() {
-        0 => "no column of this table has telephone numbers; nothing was changed".to_owned(),
-        _ => format!(
-            "columns {} may all be telephone numbers: leave only the callers' in the file; nothing was changed",
-            found.join(", ")
-        ),
-    }))
+        (all, ..) => {
+            let all: Vec<String> = all.iter().map(|column| (column + 1).to_string()).collect();
+            return Err(format!(
+                "columns {} may all be telephone numbers: leave only the callers' in the file",
+                all.join(", ")
+            ));
+        }
+    };
+    let name = |column: &usize| match title(*column).as_str() {
+        "" => (column + 1).to_string(),
+        title => format!("{} ({title})", column + 1),
+    };
+    output::say(&format!(
+        "callers are taken from column {}",
+        chosen.iter().map(name).collect::<Vec<_>>().join(" and ")
+    ));
+    Ok(chosen)
 }
 
 /// A line before the first caller may name the columns, and a heading may stand above it; returns the names.
@@ -193,6 +245,7 @@ mod tests {
     // Goal: one caller a line, or a table with other columns and a title; the error names the file's own line.
     #[test]
     fn files_of_callers() {
+        let one_a_line = |text: &str| one_a_line(text, &Reader::default());
         let plain = one_a_line("\n+441\n# no\n+442\n").unwrap();
         assert_eq!(shown(&plain), [(2, "+441"), (4, "+442")]);
         for separator in [",", ";", "\t"] {
@@ -218,7 +271,9 @@ mod tests {
         assert_eq!(shown(&bad), [(2, "unknown"), (3, "+442")], "the line is told");
         let spoiled = one_a_line("Name;Phone\nAnn;4.42079E+11").unwrap();
         assert_eq!(shown(&spoiled), [(2, "4.42079E+11")], "the line is told");
-        let both = one_a_line("Name;Phone;Mobile\nAnn;+441;+442").unwrap_err().to_string();
+        let titled = one_a_line("Name;Phone;Mobile\nAnn;+441;+442").unwrap();
+        assert_eq!(shown(&titled), [(2, "+441"), (2, "+442")]);
+        let both = one_a_line("Ann;+441;+442").unwrap_err().to_string();
         assert!(both.contains("columns 2, 3"), "{both}");
         let mut many: Vec<String> = (0..1_500).map(|n| format!("+44207000{n:04}")).collect();
         many[1_202] = "n/a".to_owned();
@@ -235,7 +290,7 @@ mod tests {
     fn damaged_input() {
         let sample = "list;number\npests;+4499*\nvip;\"+44 20 7946\"\n";
         tandem_seed::survives_damage(sample.as_ref(), |bytes| {
-            one_a_line(&String::from_utf8_lossy(bytes)).is_ok()
+            one_a_line(&String::from_utf8_lossy(bytes), &Reader::default()).is_ok()
                 & by_list(&String::from_utf8_lossy(bytes)).is_ok()
         });
     }

@@ -1,13 +1,18 @@
 //! `tandem callers`: lists of callers. Numbers are printed by `show` and `export` alone.
 
-use std::path::{Path, PathBuf};
+use std::{
+    fs::File,
+    io::{BufRead, BufReader},
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, Subcommand};
+use tandem_numbers::{Plan, Reader};
 use tandem_proto::api::v1::{
     ChangeCallersReply, ChangeCallersRequest, CheckCallersReply, ListCallerListsReply,
-    ListCallerListsRequest, ShowCallersReply, ShowCallersRequest,
+    ListCallerListsRequest, ShowCallersReply, ShowCallersRequest, UnloadRegisterRequest,
 };
-use tandem_routing::limits::LIST_CHANGES_MAX;
+use tandem_routing::limits::{LIST_CHANGES_MAX, LISTED_CALLERS_MAX};
 use tonic::{Code, Response};
 
 use super::{
@@ -15,6 +20,7 @@ use super::{
     caller_files::{Entry, by_list, check, one_a_line},
     connect::{ApiChannel, Session, block_on},
     output::{self, or_dash},
+    registers::Load,
 };
 use tandem_node::{lines, rpc::callers_client::CallersClient};
 
@@ -68,6 +74,17 @@ enum Command {
         /// File that `tandem callers export` wrote, or "-" for standard input.
         file: PathBuf,
     },
+    /// Load a regulator's register of millions of numbers into a do-not-call list.
+    #[command(
+        after_help = "Example:\n  tandem callers load national 202.txt 301.txt --dial-region US --date 2027-01-04"
+    )]
+    Load(Load),
+    /// Remove all that `tandem callers load` has put into a list. Its single callers stay.
+    #[command(after_help = "Example:\n  tandem callers unload national")]
+    Unload {
+        /// Name of the list.
+        list: String,
+    },
     /// Show all lists, their sizes, and the called numbers that use them.
     #[command(after_help = "Example:\n  tandem callers list")]
     List {
@@ -91,12 +108,31 @@ struct Change {
 }
 
 impl Change {
+    /// A file with more lines than all lists take can only be a register.
+    fn as_register(&self, known: &ListCallerListsReply) -> Option<Load> {
+        let file = self.file.as_ref().filter(|file| self.callers.is_empty() && file.is_file())?;
+        known.lists.iter().find(|list| list.name == self.list && list.do_not_call)?;
+        let lines = BufReader::new(File::open(file).ok()?)
+            .split(b'\n')
+            .take(LISTED_CALLERS_MAX + 1)
+            .count();
+        (lines > LISTED_CALLERS_MAX).then(|| {
+            output::say(
+                "this file is too long for single callers, so it is added to the list's register",
+            );
+            Load::adding(self.list.clone(), file.clone())
+        })
+    }
+
     /// The list, and everybody who is named.
-    fn read(self) -> Result<(String, Vec<Entry>), CliError> {
+    fn read(self, known: &ListCallerListsReply) -> Result<(String, Vec<Entry>), CliError> {
         let named = self.callers.into_iter();
         let mut entries: Vec<Entry> = named.map(|caller| Entry { line: None, caller }).collect();
         if let Some(file) = &self.file {
-            entries.extend(one_a_line(&read_file(file)?)?);
+            entries.extend(one_a_line(
+                &read_file(file)?,
+                &Reader { plan: Plan::of_region(&known.dial_region), ..<_>::default() },
+            )?);
         }
         if entries.is_empty() {
             return Err(CliError::Local("no caller is named".to_owned()));
@@ -106,6 +142,17 @@ impl Change {
         }
         Ok((self.list, entries))
     }
+}
+
+/// The tenant's lists, and its dial region.
+pub(super) async fn known_lists(session: &Session) -> Result<ListCallerListsReply, CliError> {
+    let consistency = tandem_proto::api::v1::Consistency::Linearizable.into();
+    session
+        .look(
+            &ListCallerListsRequest { consistency, tenant: session.tenant() },
+            CallersClient::list,
+        )
+        .await
 }
 
 fn read_file(file: &Path) -> Result<String, CliError> {
@@ -203,7 +250,7 @@ fn warn_as_shown(entries: &[&Entry]) {
         if lines.is_empty() { String::new() } else { format!(" (line {} …)", lines.join(", ")) };
     output::say(&format!(
         "{} of them do not begin with +{place}: they match only callers who are shown in this very form. Write +44…, or \
-         set [sip] country and add them again",
+         give the tenant a --dial-region and add them again",
         entries.len()
     ));
 }
@@ -218,8 +265,33 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     };
     block_on(async {
         match arguments.command {
-            Command::Add(change) => changed(Direction::Add, vec![change.read()?]).await,
-            Command::Remove(change) => changed(Direction::Remove, vec![change.read()?]).await,
+            Command::Add(change) => {
+                let known = known_lists(&session).await?;
+                match change.as_register(&known) {
+                    Some(load) => {
+                        output::print(form, &load.run(&session).await?, |_| "done".to_owned())
+                    }
+                    None => changed(Direction::Add, vec![change.read(&known)?]).await,
+                }
+            }
+            Command::Remove(change) => {
+                let known = known_lists(&session).await?;
+                if known.lists.iter().any(|list| list.name == change.list && list.registered > 0) {
+                    output::say(
+                        "a number that the list's register has stays barred until you load a register without it",
+                    );
+                }
+                changed(Direction::Remove, vec![change.read(&known)?]).await
+            }
+            Command::Load(load) => {
+                output::print(form, &load.run(&session).await?, |_| "done".to_owned())
+            }
+            Command::Unload { list } => {
+                let request =
+                    UnloadRegisterRequest { tenant, idempotency_key: session.key(), list };
+                let reply = session.change(&request, CallersClient::unload_register).await?;
+                output::print(form, &reply, |_| "done".to_owned())
+            }
             Command::Show { list, limit, after, reading } => {
                 let consistency = reading.consistency.into();
                 let request = ShowCallersRequest { consistency, list, after, limit, tenant };
@@ -298,13 +370,28 @@ fn table(reply: &ListCallerListsReply) -> String {
             list.outdated, list.name
         ));
     }
+    for text in reply.lists.iter().flat_map(|list| &list.warnings) {
+        output::say(&format!("warning: {text}"));
+    }
     let rows = reply.lists.iter().map(|list| {
+        let date = jiff::Timestamp::from_millisecond(list.register_date_utc_ms.cast_signed())
+            .unwrap_or_default();
+        let date = jiff::tz::TimeZone::UTC.to_datetime(date).date();
         [
             list.name.clone(),
             list.callers.to_string(),
             list.prefixes.to_string(),
             or_dash(&list.numbers.join(" ")),
+            if list.do_not_call { "yes" } else { "no" }.to_owned(),
+            if list.registered > 0 {
+                format!("{} of {date}", list.registered)
+            } else {
+                "-".to_owned()
+            },
         ]
     });
-    output::table(["list", "callers", "of them prefixes", "numbers"], rows)
+    output::table(
+        ["list", "callers", "of them prefixes", "numbers", "do not call", "register"],
+        rows,
+    )
 }

@@ -1,7 +1,7 @@
 //! `tandem contact call`, `abandoned`, `promise`, `promises` and `cancel-promise`.
 
 use clap::{Args, Subcommand};
-use jiff::{Timestamp, ZonedDateTime};
+use jiff::Timestamp;
 use tandem_node::rpc::dialling_client::DiallingClient;
 use tandem_proto::api::v1::{self as api, call_request, promise_request};
 
@@ -40,8 +40,8 @@ pub(super) enum Command {
         after_help = "Examples:\n  tandem contact promise --agent amy --at 'tomorrow 10:00' +442079460089\n  tandem contact promise --at 2027-01-04T09:00:00-05:00 --contact contact_0_123"
     )]
     Promise {
-        /// When to call, in this computer's time zone unless an offset is given: 16:30 (today), 'tomorrow 10:00' or
-        /// '2027-01-04 09:00'.
+        /// When to call, in this computer's time zone unless a zone or an offset is given: 16:30 (today), 'tomorrow 10:00' or
+        /// '2027-01-04 09:00 America/New_York'.
         #[arg(long, value_name = "TIME", value_parser = due)]
         at: Timestamp,
         /// Agent who promises it, and gets it if they are at work then.
@@ -81,11 +81,10 @@ pub(super) struct Whom {
 }
 
 fn due(text: &str) -> Result<Timestamp, String> {
-    let (text, wanted) = (
-        text.trim().to_lowercase(),
-        "write a time of day, as 16:30, 'tomorrow 10:00' or '2027-01-04 09:00'",
-    );
-    let today = ZonedDateTime::now().date();
+    let wanted =
+        "write a time of day, as 16:30, 'tomorrow 10:00' or '2027-01-04 09:00 America/New_York'";
+    let today = stats::in_its_zone(text)?.1.date();
+    let text = text.trim().to_lowercase();
     let tomorrow = today.tomorrow().map_err(|error| error.to_string())?;
     let dated = text
         .replace("tomorrow", &tomorrow.to_string())

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use tandem_node::rpc::dialling_client::DiallingClient;
+use tandem_numbers::Plan;
 use tandem_proto::api::v1 as api;
 
 use super::{
@@ -80,6 +81,11 @@ fn verdict(reply: &api::DialTestReply) -> String {
         ("verdict", reply.verdict.clone()),
         ("because", reply.reason.clone()),
         ("to", reply.to.clone()),
+        ("then press", reply.extension.clone()),
+        (
+            "read as in",
+            Plan::of_region(&reply.dial_region).map(Plan::to_string).unwrap_or_default(),
+        ),
         ("for queue", reply.queue.clone()),
         ("shows", reply.shown_number.clone()),
         ("trunks", reply.trunks.join(", ")),
@@ -98,6 +104,7 @@ fn verdict(reply: &api::DialTestReply) -> String {
 }
 
 fn emergencies(reply: &api::ListEmergencyCallsReply) -> String {
+    reply.warnings.iter().for_each(|text| output::say(&format!("warning: {text}")));
     let rows = reply.calls.iter().map(|call| {
         [
             time(call.began_utc_ms),

@@ -33,7 +33,10 @@ pub(super) async fn drain(session: &Session, form: Form, asked: Drain) -> Result
             output::say(&left);
             said = Some(left);
         }
-        if explains_at.take_if(|at| reply.legs > 0 && *at <= Instant::now()).is_some() {
+        if explains_at
+            .take_if(|at| reply.legs > 2 * reply.emergency_calls && *at <= Instant::now())
+            .is_some()
+        {
             output::say(
                 "calls of phones that registered there over TCP stay until the node stops, and so do their next ones. To go \
                  on, interrupt this and stop the node: other nodes then connect to these phones",
@@ -59,6 +62,10 @@ fn left(reply: &DrainReply) -> String {
     let node = reply.node;
     match (reply.legs, reply.sessions) {
         (0, Some(0)) => format!("node {node} is empty: it and its relay can be stopped"),
+        (legs, _) if reply.emergency_calls > 0 => format!(
+            "node {node} drains: it looks after {legs} legs, and keeps its {} emergency calls until they end; do not stop it",
+            reply.emergency_calls
+        ),
         (legs, Some(sessions)) => {
             format!("node {node} drains: it looks after {legs} legs, its relay carries {sessions}")
         }

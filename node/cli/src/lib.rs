@@ -47,6 +47,8 @@ mod queue_log;
 mod rebalance;
 mod recording;
 mod records;
+mod register_files;
+mod registers;
 mod retire;
 mod settings;
 mod sign_on;

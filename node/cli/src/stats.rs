@@ -101,13 +101,28 @@ enum By {
 /// Rows of a report that one command holds in memory.
 const ROWS_MAX: usize = 2_000_000;
 
+/// A time without the name of the zone that may follow it, and the present in that zone.
+pub(super) fn in_its_zone(text: &str) -> Result<(&str, ZonedDateTime), String> {
+    let text = text.trim();
+    let bracketed = text.strip_suffix(']').and_then(|text| text.rsplit_once('['));
+    let last_word =
+        || text.rsplit_once(' ').filter(|(_, word)| word.starts_with(char::is_alphabetic));
+    let Some((time, name)) = bracketed.or_else(last_word) else {
+        return Ok((text, ZonedDateTime::now()));
+    };
+    let zone = jiff::tz::TimeZone::get(name).map_err(|_| {
+        format!("{name} is no time zone; write its name as America/New_York, or give an offset")
+    })?;
+    Ok((time.trim(), Timestamp::now().to_zoned_datetime(zone)))
+}
+
 /// The beginning of what people name, and its end.
 fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
     // As the audit and the events print it, or with another offset.
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok((at, at));
     }
-    let now = ZonedDateTime::now();
+    let (text, now) = in_its_zone(text)?;
     let date = match text.trim() {
         "today" => Some(now.date()),
         "yesterday" => now.date().yesterday().ok(),
@@ -549,6 +564,15 @@ fn time(ms: Option<u64>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a time with a zone's name means that zone, and a name that is none is refused.
+    #[test]
+    fn zones_are_kept() {
+        for text in ["2027-01-04 09:00 America/New_York", "2027-01-04T09:00[America/New_York]"] {
+            assert_eq!(moment(text).expect(text).0.to_string(), "2027-01-04T14:00:00Z", "{text}");
+        }
+        assert!(moment("2027-01-04 09:00 Atlantis").is_err_and(|why| why.contains("no time zone")));
+    }
 
     // Goal: people name a time as they would say it; a day that ends a span is in it.
     #[test]

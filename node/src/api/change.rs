@@ -116,7 +116,7 @@ impl Api {
     }
 }
 
-fn outcome(result: Result<Outcome, ProposeError>) -> Result<Reply, Status> {
+pub(super) fn outcome(result: Result<Outcome, ProposeError>) -> Result<Reply, Status> {
     match result {
         Ok(Ok(reply)) => Ok(reply),
         Ok(Err(rejection)) => Err(refusal(&rejection)),
@@ -166,6 +166,8 @@ fn code_of(rejection: &Rejection) -> Code {
         | Rejection::PromptMustExist { .. }
         | Rejection::ScheduleMustExist(_)
         | Rejection::PromiseMustExist(_)
+        | Rejection::LoadMustRun
+        | Rejection::RegisterMustExist(_)
         | Rejection::NodeMustBeMember(_)
         | Rejection::Prompt(
             PromptRejection::PromptMustExist(_) | PromptRejection::TenantMustExist,
@@ -210,6 +212,7 @@ fn code_of(rejection: &Rejection) -> Code {
             Refusal::NoConversation
             | Refusal::NotTheirCaller
             | Refusal::ThirdPartyIsThere
+            | Refusal::RescuersAreThere
             | Refusal::NoThirdParty
             | Refusal::NotAnsweredYet
             | Refusal::ColleagueIsBusy(..)

@@ -92,6 +92,9 @@ pub(super) async fn keep(drills: Arc<Drills>, resumed: Option<SavedFault>) {
             ends = ends_now;
             fault.call_off();
         }
+        if core.intake.has_emergency_call() && fault.spare_emergency_call() {
+            tracing::warn!("this node leaves a drill's fault, because it has an emergency call");
+        }
         let mut done = Ok(());
         match core.store.read(|replica, _| fault.next(now_ms(), &replica.0)) {
             FaultOrder::AwaitLog => next_change(&mut applied).await,

@@ -12,7 +12,7 @@ use tandem_drill::report::{self, Center, Measure, Moment};
 use tandem_routing::time::Millis;
 use tokio::time::Instant;
 
-use super::{alone, attributed, propose, words};
+use super::{attributed, propose, words};
 use crate::cluster::consensus::Core;
 
 /// A node that is lost again and again must not fill the report.
@@ -61,10 +61,8 @@ impl Minutes {
         if let Some(step) = drill.step() {
             (report.title, report.about) = (step.to_string(), words::about(step.kind).to_owned());
             report.not_tested = words::not_tested(step.kind);
-            report.notice = core.store.read(|replica, _| {
-                let standby = alone::standby_at(&replica.0, step.site.as_ref());
-                words::notice(step, core.config.lease_ms, standby)
-            });
+            report.notice =
+                core.store.read(|replica, _| words::notice(&replica.0, step, core.config.lease_ms));
         }
         Self { report, began: Instant::now() }
     }

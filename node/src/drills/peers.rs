@@ -52,6 +52,7 @@ impl DrillPeer for Drills {
             sessions: relay.sessions,
             sessions_max: relay.sessions_max,
             own_trunks: config.sip.trunk.len().try_into().unwrap_or(u32::MAX),
+            has_emergency_call: core.intake.has_emergency_call(),
             held_back: core.peers.cut.held_back(),
             relay_cuts: self.relay_cuts.load(Ordering::Relaxed),
             serves_alone: core.alone.is_serving(),

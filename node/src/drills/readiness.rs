@@ -34,6 +34,7 @@ pub(crate) struct Survey {
     away: Vec<SiteId>,
     voters: Vec<NodeId>,
     is_upgrading: bool,
+    has_emergency_call: bool,
     /// The configured trunks, each with the nodes at which it works.
     trunks: Vec<(Name, Vec<NodeId>)>,
     /// The skills and queues that only one site has agents for.
@@ -44,7 +45,7 @@ fn check(topic: &str, holds: bool, text: String) -> ReadinessCheck {
     ReadinessCheck { topic: topic.to_owned(), holds, text }
 }
 
-pub(super) fn listed(names: &[String]) -> String {
+pub(crate) fn listed(names: &[String]) -> String {
     let named = names.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(NAMED_MAX) {
         0 => named,
@@ -70,6 +71,7 @@ impl Survey {
             let version = machine.header().machine_version;
             let survey = Self {
                 trunks: trunks.collect(),
+                has_emergency_call: machine.has_emergency_call(),
                 is_upgrading: machine.is_converting()
                     || members.iter().any(|node| node.supports != version),
                 members,
@@ -259,6 +261,9 @@ impl Survey {
         }
         if step.kind == Kind::Restore {
             return found;
+        }
+        if self.has_emergency_call || self.seen.values().any(|seen| seen.has_emergency_call) {
+            found.push("An emergency call is under way. `tandem dial emergencies` shows when it has ended.".to_owned());
         }
         if self.is_upgrading {
             found.push("An upgrade is under way. Finish it first.".to_owned());

@@ -185,7 +185,17 @@ impl Run<'_> {
                 Vec::from_iter(ends.map(|[one, other]| format!("{one} has no link to {other}.")))
             }
             Check::Obstacles => before.survey.obstacles(step, &self.cast, Some(core.member.node)),
-            Check::Risks => before.survey.risks(step),
+            Check::Risks => {
+                let unwatched = core.store.read(|replica, _| {
+                    let (drill, _) = replica.0.running_drill()?;
+                    if replica.0.is_scheduled(drill.id) {
+                        super::words::phones_without_help(&replica.0, step)
+                    } else {
+                        None
+                    }
+                });
+                before.survey.risks(step).into_iter().chain(unwatched).collect()
+            }
             Check::Settings => before.survey.faults(),
             Check::TestCalls => self.call_everywhere().await,
             Check::Traffic => self.begin_traffic().await?,

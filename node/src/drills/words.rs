@@ -2,6 +2,7 @@
 
 use tandem_cluster::{
     drills::{Kind, Step},
+    machine::Machine,
     node::Node,
 };
 
@@ -23,8 +24,29 @@ pub(crate) const fn about(kind: Kind) -> &'static str {
     }
 }
 
-/// What real callers may notice, whatever the step's targets are. `standby` is that of the step's site.
-pub(crate) fn notice(step: &Step, lease_ms: u64, standby: Option<&Node>) -> String {
+/// Names the phones that cannot call for help while the step's nodes are down (G2).
+pub(crate) fn phones_without_help(machine: &Machine, step: &Step) -> Option<String> {
+    let struck =
+        if step.kind.stops_processes() { machine.cast_of(step).struck } else { return None };
+    let phones: Vec<String> =
+        machine.phones_only_at(&struck).iter().map(ToString::to_string).collect();
+    (!phones.is_empty()).then(|| {
+        format!(
+            "These phones are registered at no other node, and may not reach an emergency number meanwhile: {}. A schedule \
+             runs this only with --accept-risks.",
+            super::readiness::listed(&phones)
+        )
+    })
+}
+
+/// What real callers may notice, whatever the step's targets are.
+pub(crate) fn notice(machine: &Machine, step: &Step, lease_ms: u64) -> String {
+    let of_callers =
+        notice_of_callers(step, lease_ms, super::alone::standby_at(machine, step.site.as_ref()));
+    [of_callers].into_iter().chain(phones_without_help(machine, step)).collect::<Vec<_>>().join(" ")
+}
+
+fn notice_of_callers(step: &Step, lease_ms: u64, standby: Option<&Node>) -> String {
     let [site, other] =
         [&step.site, &step.other].map(|site| site.as_ref().map_or("", |site| site.as_str()));
     let node = step.node.as_ref().map_or("", |node| node.as_str());

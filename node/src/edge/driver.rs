@@ -7,11 +7,11 @@ use std::{
 };
 
 use tandem_callcontrol::{
-    CallControl,
+    CallControl, dialling,
     duties::Duties,
     io::{
         AgentPin, Finding, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output,
-        PhoneAccount, Side, Ticket, TrialId,
+        PhoneAccount, Screening, Side, TrialId,
     },
     limits::LEGS_MAX,
     settings::Settings,
@@ -23,9 +23,13 @@ use tandem_cluster::{
     machine::Machine,
     outgoing::emergency::EmergencyCall,
 };
-use tandem_routing::{entity::SiteState, name::Name};
+use tandem_routing::{
+    entity::SiteState,
+    name::{CallerNumber, Name},
+};
 use tandem_sip::{
     auth::WallSeconds,
+    message::Message,
     prng::Prng,
     transaction::{Transmit, Transport},
 };
@@ -40,6 +44,7 @@ use crate::{
         consensus::{Core, ProposeError},
         liveness::{LEG_IDS, Moment, Registration, RegistrationWatch, SleepDetector},
         replica::ChangedLegs,
+        storage::registers,
     },
     recordings, ticks,
 };
@@ -62,6 +67,7 @@ pub struct Driver {
     control: CallControl,
     core: Arc<Core>,
     site: Name,
+    numbers: tandem_numbers::Reader,
     sockets: Sockets,
     relays: Relays,
     recordings: Arc<recordings::Store>,
@@ -103,6 +109,7 @@ impl Driver {
         let relays = Relays::new(&core, Arc::clone(&recordings), inbox.clone());
         Self {
             site: settings.site.clone(),
+            numbers: settings.numbers.clone(),
             relay: settings.relay.id.clone(),
             meter: Meter::new(Arc::clone(&core.observed), &settings),
             control: CallControl::new(settings, prng),
@@ -177,8 +184,8 @@ impl Driver {
                     if count == 0 {
                         return;
                     }
-                    if self.core.peers.cut.ignores_sip() {
-                        inputs.retain(|input| !matches!(input, Input::Received { .. }));
+                    if self.core.peers.cut.ignores_sip() && !self.control.has_emergency_call() {
+                        inputs.retain(|input| self.passes_a_drill(input));
                     }
                     for input in inputs.drain(..) {
                         let restarted = self.notice_relay(&input);
@@ -189,6 +196,17 @@ impl Driver {
                     }
                 }
             }
+        }
+    }
+
+    /// A node that plays dead still takes a call for help, which then ends the fault (G2).
+    fn passes_a_drill(&self, input: &Input) -> bool {
+        match input {
+            Input::Received { message: Message::Request(request), .. } => {
+                self.control.may_begin_emergency_call(request)
+            }
+            Input::Received { .. } => false,
+            _ => true,
         }
     }
 
@@ -240,6 +258,7 @@ impl Driver {
                 inputs.extend(self.carry_out(output));
             }
         }
+        self.core.intake.set_emergency_call(self.control.has_emergency_call());
     }
 
     // --- the log ------------------------------------------------------------------------------------
@@ -343,10 +362,25 @@ impl Driver {
     fn carry_out(&mut self, output: Output) -> Option<Input> {
         match output {
             Output::Transmit(transmit) => self.transmit(transmit),
-            Output::Propose { ticket, command, within } => {
+            Output::Propose { ticket, mut command, within } => {
+                let outside = if dialling::has_text(&command) {
+                    self.core.view(|replica, _| {
+                        dialling::read_command(&replica.0, &self.numbers, &mut command)
+                    })
+                } else {
+                    None
+                };
                 let (core, inbox) = (Arc::clone(&self.core), self.inbox.clone());
                 let recordings = Arc::clone(&self.recordings);
                 tokio::spawn(async move {
+                    if let Some((tenant, number)) = outside
+                        && let Screening::Listed(list) =
+                            registers::screen(&core, tenant, &number).await
+                    {
+                        let result = Ok(dialling::barred(&command, list));
+                        inbox.send(Input::Proposed { ticket, result }).await.ok();
+                        return;
+                    }
                     let binding = match &command {
                         Command::PutBinding(put) => Some((put.phone, put.target.clone())),
                         _ => None,
@@ -365,7 +399,21 @@ impl Driver {
                 let reply = MediaReply::Unreachable;
                 asked.err().map(|ticket| Input::Media { ticket, reply })
             }
-            Output::LookUp { ticket, user } => Some(self.look_up(ticket, &user)),
+            Output::LookUp { ticket, user, dialled } => {
+                let dialled = dialled.as_ref().map(CallerNumber::expose);
+                let account = self
+                    .core
+                    .view(|replica, _| PhoneAccount::of(&replica.0, &self.numbers, &user, dialled));
+                Some(Input::PhoneFound { ticket, account })
+            }
+            Output::Screen { ticket, tenant, number } => {
+                let (core, inbox) = (Arc::clone(&self.core), self.inbox.clone());
+                self.usual.spawn(async move {
+                    let verdict = registers::screen(&core, tenant, &number).await;
+                    inbox.send(Input::Screened { ticket, verdict }).await.ok();
+                });
+                None
+            }
             Output::LookUpPin { ticket, tenant, number } => {
                 let pin = self.core.view(|replica, _| AgentPin::of(&replica.0, tenant, &number));
                 Some(Input::PinFound { ticket, pin })
@@ -433,11 +481,6 @@ impl Driver {
             }
         };
         sent.err().and(transaction).map(Input::TransmitFailed)
-    }
-
-    fn look_up(&self, ticket: Ticket, user: &Name) -> Input {
-        let account = self.core.view(|replica, _| PhoneAccount::of(&replica.0, user));
-        Input::PhoneFound { ticket, account }
     }
 }
 

@@ -230,7 +230,7 @@ mod tests {
                 control: endpoint.clone(),
                 link: endpoint,
             },
-            numbers: tandem_sip::numbering::NumberPlan::default(),
+            numbers: tandem_numbers::Reader::default(),
             trunks: Vec::new(),
             session_timer: None,
             register_s_min: 60,

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Instant};
 
-use tandem_callcontrol::io::Note;
+use tandem_callcontrol::io::{Note, Screening};
 use tandem_cluster::{calls::leg::Endpoint, ids::LegId};
 use tandem_common::journal;
 use tandem_routing::name::Name;
@@ -181,6 +181,12 @@ fn log(note: &Note) {
         | Note::AudioRefused { .. } => {}
         Note::LastedTooLong { leg } => {
             tracing::warn!(%leg, "an outside call has reached outside_call_max_ms, or the day's last minute: it is hung up")
+        }
+        Note::Screened { leg, verdict: Screening::Listed(list) } => {
+            tracing::info!(%leg, %list, "a number was not called, because a do-not-call register has it")
+        }
+        Note::Screened { leg, .. } => {
+            tracing::warn!(%leg, "a number was not called, because a do-not-call register cannot be read at any node")
         }
         Note::TransferRefused { leg, why } => {
             tracing::info!(%leg, why, "an agent's request was refused")

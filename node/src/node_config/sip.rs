@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tandem_callcontrol::settings::Network;
-use tandem_sip::numbering::NumberPlan;
+use tandem_numbers::{Plan, Prefixes, Reader};
 
 use super::{InvalidSetting, range, reachable};
 
@@ -64,12 +64,12 @@ pub struct SipConfig {
     /// Code of the country whose numbers callers show without one, `44`; the same on every node.
     #[serde(default)]
     pub country: String,
-    /// What callers dial before a number of the same country.
-    #[serde(default = "defaults::national_prefix")]
-    pub national_prefix: String,
-    /// What callers dial before a number of another country.
-    #[serde(default = "defaults::international_prefix")]
-    pub international_prefix: String,
+    /// What callers dial before a number of the same country, if it is not the country's own prefix.
+    #[serde(default, serialize_with = "defaults::national_prefix")]
+    pub national_prefix: Option<String>,
+    /// The same before a number of another country.
+    #[serde(default, serialize_with = "defaults::international_prefix")]
+    pub international_prefix: Option<String>,
     /// Carriers' trunks that may send calls here.
     #[serde(default)]
     pub trunk: Vec<TrunkConfig>,
@@ -78,12 +78,12 @@ pub struct SipConfig {
 impl SipConfig {
     /// How numbers are read.
     #[must_use]
-    pub fn numbers(&self) -> NumberPlan {
-        NumberPlan {
-            country: Some(self.country.clone()).filter(|country| !country.is_empty()),
-            national_prefix: self.national_prefix.clone(),
-            international_prefix: self.international_prefix.clone(),
-        }
+    pub fn numbers(&self) -> Reader {
+        let prefixes = Prefixes {
+            national: self.national_prefix.clone(),
+            international: self.international_prefix.clone(),
+        };
+        Reader { plan: Plan::of_code(&self.country), prefixes, rivals: Vec::new() }
     }
 }
 
@@ -186,7 +186,9 @@ impl SipConfig {
             }
         }
         let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-        if !digits(&self.country) || self.country.len() > 3 || self.country.starts_with('0') {
+        if !self.country.is_empty()
+            && (!digits(&self.country) || Plan::of_code(&self.country).is_none())
+        {
             let problem = format!("{:?} is not a country code", self.country);
             return invalid("country", problem, "write \"44\", without + and zeros");
         }
@@ -194,12 +196,14 @@ impl SipConfig {
             ("national_prefix", &self.national_prefix),
             ("international_prefix", &self.international_prefix),
         ] {
-            if !digits(prefix) || prefix.len() > 5 {
+            if let Some(prefix) =
+                prefix.as_ref().filter(|prefix| !digits(prefix) || prefix.len() > 5)
+            {
                 let problem = format!("{prefix:?} is not a dialling prefix");
                 return invalid(key, problem, "write its digits, such as \"0\" or \"00\"");
             }
         }
-        if self.international_prefix.is_empty() {
+        if self.international_prefix.as_deref() == Some("") {
             let problem = "it is empty".to_owned();
             return invalid("international_prefix", problem, "write its digits, such as \"00\"");
         }
@@ -235,11 +239,18 @@ mod defaults {
     pub(super) fn register_min_s() -> u32 {
         30
     }
-    pub(super) fn national_prefix() -> String {
-        "0".to_owned()
+    /// Without a country, the usual prefixes hold.
+    pub(super) fn national_prefix<S: serde::Serializer>(
+        given: &Option<String>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        to.serialize_str(given.as_deref().unwrap_or("0"))
     }
-    pub(super) fn international_prefix() -> String {
-        "00".to_owned()
+    pub(super) fn international_prefix<S: serde::Serializer>(
+        given: &Option<String>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        to.serialize_str(given.as_deref().unwrap_or("00"))
     }
     pub(super) fn digest() -> Vec<DigestAlgorithm> {
         vec![DigestAlgorithm::Md5]

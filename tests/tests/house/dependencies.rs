@@ -15,11 +15,13 @@ const PURE: &[&str] = &[
     "chacha20poly1305",
     "ctr",
     "hmac",
+    "icu_properties",
     "md-5",
     "postcard",
     "prost",
     "rand_chacha",
     "rand_core",
+    "regex",
     "rsip",
     "sdp-types",
     "serde",
@@ -47,7 +49,7 @@ fn pure_rooms_use_only_pure_libraries() {
     };
     let packages = metadata.workspace_packages();
     let packages: Vec<_> = packages.iter().filter(pure).collect();
-    assert_eq!(packages.len(), 8, "the pure rooms are found");
+    assert_eq!(packages.len(), 9, "the pure rooms are found");
     for package in packages {
         for dependency in &package.dependencies {
             let normal = dependency.kind == DependencyKind::Normal;

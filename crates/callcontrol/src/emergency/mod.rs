@@ -1,43 +1,57 @@
 //! Emergency calls, and the calls by which rescuers return them (invariant S5).
 //!
 //! They need no log, no lease and no room. Both legs are ordinary ones, and `views` does for them what the log does for all
-//! others. No other node knows of them in time, so none takes them over.
+//! others. `attempts` has the ways to the other end, `location` what a phone says of its place, and `transfer` the
+//! rescuers' REFER. `reports` tells the log of a call when that is possible, so that `takeover` can go on with it at
+//! another node. `consulted` follows the rescuers whom an agent has called for a caller, through the log.
 
+mod attempts;
+mod consulted;
+pub(crate) mod directory;
+mod location;
+mod reports;
+mod takeover;
+mod transfer;
 mod views;
 
-use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Instant,
+};
 
 use tandem_cluster::{
-    calls::{
-        binding::PhoneTarget,
-        leg::{Invitation, Owner, Transport},
-    },
+    calls::{binding::PhoneTarget, leg::Owner},
     command::LegEnd,
-    ids::{Epoch, LegId, Ordinal},
+    ids::{LegId, Ordinal, PhoneId},
     limits::DIALOG_TEXT_LEN_MAX,
     outgoing::{
         CallResult,
-        emergency::{EmergencyCall, EmergencyKind, EmergencyOrigin, Progress},
+        emergency::{EmergencyCall, EmergencyKind, Progress},
+        running::{Attempt, EmergencyLeg, RunningEmergency},
     },
 };
+use tandem_numbers::emergency::{SOS, digits_of, may_reach_help};
 use tandem_routing::{
     name::{CallerNumber, Name},
-    settings::EmergencyRoute,
-    settings::SOS,
     time::UtcMillis,
     trunk::Encryption,
 };
 use tandem_sip::message::{HeaderName, Request, StatusCode};
 
+pub(crate) use self::attempts::EmergencyInvite;
+use self::{
+    consulted::Consulted, location::Location, reports::Reports, takeover::Searches,
+    transfer::Transfer,
+};
 use crate::{
     CallControl,
-    core::Core,
+    core::{Core, TicketUse},
+    dialling::Help,
     io::{Now, Output},
     leg::{
         Kind, Leg,
         accept::{Incoming, NewCall},
         admission::leg_transport,
-        facts::Fact,
         refer::dialled,
     },
     limits::EMERGENCY_CALLS_PER_PHONE_MAX,
@@ -46,53 +60,111 @@ use crate::{
 
 const FIRST_ORDINAL: u64 = tandem_rtp::ids::LegId::FIRST_EMERGENCY_ORDINAL;
 
+/// The ordinals of one call's legs differ only in so many low bits, so the Contact of each tells its call.
+const OWN_BITS: u32 = 28;
+
 /// So many last digits are the same in every spelling of a number.
 const TELLING_DIGITS: usize = 6;
 
 /// The emergency calls of this node.
 #[derive(Debug, Default)]
 pub(crate) struct Emergencies {
-    /// By their incoming legs.
-    calls: BTreeMap<LegId, LocalCall>,
+    /// By their ids.
+    calls: BTreeMap<u64, LocalCall>,
     /// The latest real call that has shown each number, and the latest test.
     shown: BTreeMap<(String, bool), EmergencyCall>,
+    consulted: BTreeMap<LegId, Consulted>,
+    searches: Searches,
 }
 
+/// A call of which this node has a leg, or has yet to report the end.
 #[derive(Debug)]
 struct LocalCall {
-    report: EmergencyCall,
-    /// What the outgoing leg's INVITE says.
-    invitation: Invitation,
-    route: Option<Route>,
-    outgoing: Option<LegId>,
+    /// The call as this node knows it. The caller's node decides how the other end is called.
+    row: RunningEmergency,
+    /// The further ways to the other end. `None` while the phone of a return call is looked up.
+    untried: Option<VecDeque<NextAttempt>>,
+    location: Option<Location>,
     answered: Option<Instant>,
-    /// Why the outgoing leg has not come about.
+    /// Why the latest attempt has failed.
     failure: Option<CallResult>,
+    /// Until when another node has time to ring the phone.
+    wanted_until: Option<Instant>,
+    transfer: Option<Transfer>,
+    reports: Reports,
 }
 
-/// How an emergency call leaves by configured trunks.
 #[derive(Debug, Clone)]
-pub(crate) struct Route {
-    pub(crate) trunks: Vec<Name>,
-    pub(crate) shown_number: Option<String>,
+struct NextAttempt {
+    attempt: Attempt,
+    has_location: bool,
+}
+
+impl LocalCall {
+    fn new(row: RunningEmergency, untried: Option<VecDeque<NextAttempt>>) -> Self {
+        Self {
+            row,
+            untried,
+            location: None,
+            answered: None,
+            failure: None,
+            wanted_until: None,
+            transfer: None,
+            reports: Reports::default(),
+        }
+    }
+
+    fn is_return(&self) -> bool {
+        self.row.call.kind == EmergencyKind::Return
+    }
+
+    fn called(&self) -> Option<&EmergencyLeg> {
+        self.row.called.as_ref().map(|(leg, _)| leg)
+    }
+
+    fn leg_ids(&self) -> impl Iterator<Item = LegId> {
+        self.row.legs().map(|leg| leg.id).chain(self.transfer.as_ref().map(Transfer::leg))
+    }
 }
 
 impl Leg {
-    /// True for a leg of an emergency call, which the log does not have.
+    /// True for a leg of an emergency call, which is none of the log's legs.
     pub(crate) fn is_local(&self) -> bool {
-        self.id.ordinal.0 >= FIRST_ORDINAL
+        is_local(&self.id)
+    }
+
+    /// True for our call to rescuers, also if an agent has consulted them.
+    pub(crate) fn calls_for_help(&self) -> bool {
+        self.trunk.emergency.is_some() && !self.kind.is_a_phones()
+    }
+
+    /// True for a caller who may have collapsed, and for whom the rescuers still ring.
+    pub(crate) fn awaits_rescuers(&self) -> bool {
+        self.view.as_ref().is_some_and(|view| view.sip.awaits_rescuers)
+    }
+
+    /// True for a phone that must not put its call on hold, because rescuers are in it (RFC 6881 section 13).
+    pub(crate) fn is_with_rescuers(&self) -> bool {
+        self.kind.is_a_phones() && self.view.as_ref().is_some_and(|view| view.sip.is_with_rescuers)
     }
 }
 
-/// What an INVITE has dialled. All service URNs for emergencies (RFC 5031) count as one.
-pub(crate) fn digits_of(invite: &Request) -> Option<String> {
-    let is_sos =
-        invite.uri.as_sip().is_none() && invite.uri.expose().to_ascii_lowercase().starts_with(SOS);
-    if is_sos {
-        Some(SOS.to_owned())
-    } else {
-        Some(EmergencyRoute::digits_of(&dialled(&invite.uri)?))
-    }
+pub(crate) fn is_local(leg: &LegId) -> bool {
+    leg.ordinal.0 >= FIRST_ORDINAL
+}
+
+/// What an INVITE has dialled: a number, or a service URN for emergencies (RFC 5031).
+pub(crate) fn dialled_in(invite: &Request) -> Option<String> {
+    let urn = invite.uri.as_sip().is_none().then(|| invite.uri.expose().to_ascii_lowercase());
+    urn.filter(|urn| urn.starts_with(SOS)).or_else(|| dialled(&invite.uri))
+}
+
+/// Rescuers may call back the Contact of the call that they have got (RFC 6881 section 10).
+fn is_for_contact_of(invite: &Request, call: &EmergencyCall) -> bool {
+    crate::replies::leg_of_contact(&invite.uri).is_some_and(|leg| {
+        leg.ordinal.0 == call.id
+            || is_local(&leg) && leg.ordinal.0 >> OWN_BITS == call.id >> OWN_BITS
+    })
 }
 
 fn utc(now: Now) -> UtcMillis {
@@ -100,101 +172,81 @@ fn utc(now: Now) -> UtcMillis {
 }
 
 impl CallControl {
-    /// A phone that has proved who it is has dialled this emergency number.
-    pub(crate) fn emergency_invite(&mut self, now: Now, invite: PhoneInvite, number: String) {
-        let PhoneInvite { server_tx, request, source, to_tag, user, account } = invite;
-        let (route, core) = (account.emergency, &mut self.core);
-        let number = route.number_for(&number).to_owned();
-        let owner = Owner { node: core.settings.node, epoch: Epoch::default() };
-        let contact = request
-            .headers
-            .addresses(&HeaderName::Contact)
-            .ok()
-            .and_then(|all| Some(all.first()?.uri.expose()));
-        let phone = contact
-            .filter(|uri| route.takes_return_calls && uri.len() <= DIALOG_TEXT_LEN_MAX)
+    /// True while a phone of this node talks with rescuers, or calls them. The log may not know of it.
+    #[must_use]
+    pub fn has_emergency_call(&self) -> bool {
+        let Emergencies { calls, consulted, .. } = &self.core.emergencies;
+        !consulted.is_empty()
+            || calls.values().flat_map(LocalCall::leg_ids).any(|leg| self.legs.contains_key(&leg))
+    }
+
+    /// True for a request that may call for help, or return such a call.
+    #[must_use]
+    pub fn may_begin_emergency_call(&self, request: &Request) -> bool {
+        request.method == tandem_sip::message::Method::Invite
+            && request.to_tag().is_none()
+            && (self.core.may_be_emergency(request) || self.core.may_be_return_call(request))
+    }
+
+    /// A phone that has proved who it is calls for help.
+    pub(crate) fn emergency_invite(&mut self, now: Now, invite: PhoneInvite, help: &Help) {
+        let PhoneInvite { server_tx, mut request, source, to_tag, user, account } = invite;
+        let core = &mut self.core;
+        let contacts = request.headers.addresses(&HeaderName::Contact).unwrap_or_default();
+        let mut origin = help.origin(user.clone(), account.signed_in);
+        origin.return_to = contacts
+            .first()
+            .map(|contact| contact.uri.expose())
+            .filter(|uri| help.route.takes_return_calls && uri.len() <= DIALOG_TEXT_LEN_MAX)
             .map(|contact_uri| PhoneTarget {
                 contact_uri,
                 transport: leg_transport(source.transport),
                 source: source.remote.to_string(),
-                edge: owner,
+                edge: Owner { node: core.settings.node, epoch: <_>::default() },
             });
-        let last_resort = route.last_resort_number.as_ref().map(Name::to_string);
-        let of_trunks =
-            route.trunks.iter().find_map(|name| core.trunks.get(name)?.trunk.shown_number.clone());
-        let shown_number =
-            route.shown_number.clone().or(of_trunks).or(last_resort).unwrap_or_default();
-        let (contact_uri, at) = match core.trunks.emergency.own_trunk {
-            Some(at) if route.trunks.is_empty() => (format!("sip:{number}@{at}"), at.to_string()),
-            _ => (format!("tel:{number}"), String::new()),
-        };
-        let invitation = Invitation {
-            caller: CallerNumber::new(if shown_number.is_empty() {
-                user.as_str()
-            } else {
-                &shown_number
-            }),
-            agent: user.clone(),
-            called: user.clone(),
-            by: owner,
-            target: PhoneTarget { contact_uri, transport: Transport::Udp, source: at, edge: owner },
-        };
-        let is_test =
-            route.test_number.as_ref() == Some(&number) && !route.numbers.contains(&number);
-        let id = core.local_leg_id();
+        let caller = core.new_emergency_leg(core.owner_now(), None);
         let report = EmergencyCall {
             began: utc(now),
-            id: id.ordinal.0,
-            node: owner.node,
+            id: caller.id.ordinal.0,
+            node: core.settings.node,
             tenant: account.tenant,
-            kind: if is_test { EmergencyKind::Test } else { EmergencyKind::Emergency },
-            origin: EmergencyOrigin {
-                phone: user,
-                agent: account.signed_in,
-                site: route.site,
-                address: route.address,
-                shown_number,
-                return_to: phone,
-            },
-            dialled: number,
+            kind: help.kind,
+            origin,
+            dialled: help.number.clone(),
             trunk: None,
             progress: Progress::Dialled,
         };
-        if report.origin.return_to.is_some() {
-            core.emergencies.shown.retain(|_, call| call.awaits_return(utc(now)));
-            core.emergencies
-                .shown
-                .insert((report.origin.shown_number.clone(), is_test), report.clone());
-        }
-        let route = invitation
-            .target
-            .source
-            .is_empty()
-            .then_some(Route { trunks: route.trunks, shown_number: route.shown_number });
+        core.await_return_of(now, &report);
+        let location = Location::take_from(&mut request);
+        let untried = core.attempts_for_help(help, &user, location.is_some());
+        let row = RunningEmergency {
+            call: report,
+            phone: account.phone,
+            agent: account.seated,
+            caller,
+            called: None,
+        };
         // Help must not depend on encryption.
         let policy = match account.encryption {
             Encryption::Always | Encryption::IfOffered => Encryption::IfOffered,
             Encryption::Never => Encryption::Never,
         };
         let invite = Incoming { server_tx, request, source: &source, to_tag: &to_tag, policy };
-        let new = NewCall::new(Kind::Emergency, invitation.called.clone());
-        let call =
-            LocalCall { report, invitation, route, outgoing: None, answered: None, failure: None };
-        self.begin_local_call(now, id, invite, new, call);
+        let call = LocalCall { location, ..LocalCall::new(row, Some(untried)) };
+        self.begin_local_call(now, invite, NewCall::new(Kind::Emergency, user), call);
     }
 
-    /// The emergency call whose shown number a carrier's INVITE has dialled.
-    pub(crate) fn call_to_return(&self, now: Now, called: &[Name]) -> Option<EmergencyCall> {
-        let known = self
-            .core
-            .trunks
-            .emergency
-            .awaiting_return
-            .iter()
-            .chain(self.core.emergencies.shown.values());
-        let fitting = known.filter(|call| {
+    /// The emergency call whose shown number or Contact a carrier's INVITE has dialled.
+    pub(crate) fn call_to_return(
+        &self,
+        now: Now,
+        invite: &Request,
+        called: &[Name],
+    ) -> Option<EmergencyCall> {
+        let fitting = self.core.calls_to_return().filter(|call| {
             call.awaits_return(utc(now))
-                && called.iter().any(|it| it.as_str() == call.origin.shown_number)
+                && (is_for_contact_of(invite, call)
+                    || called.iter().any(|number| number.as_str() == call.origin.shown_number))
         });
         fitting.max_by_key(|call| (call.kind == EmergencyKind::Emergency, call.began)).cloned()
     }
@@ -207,134 +259,139 @@ impl CallControl {
         new: NewCall,
         first: EmergencyCall,
     ) {
-        let target =
-            first.origin.return_to.clone().expect("a call that awaits its return has a phone");
-        let (phone, caller) = (new.called.clone(), new.caller.clone());
-        let id = self.core.local_leg_id();
-        let by = Owner { node: self.core.settings.node, epoch: Epoch::default() };
-        let invitation = Invitation { target, agent: phone.clone(), caller, called: phone, by };
+        let core = &mut self.core;
+        let caller = core.new_emergency_leg(core.owner_now(), None);
+        let (id, user) = (caller.id.ordinal.0, first.origin.phone.clone());
         let report = EmergencyCall {
             began: utc(now),
-            id: id.ordinal.0,
-            node: by.node,
+            id,
+            node: core.settings.node,
             kind: EmergencyKind::Return,
             dialled: String::new(),
             trunk: None,
             progress: Progress::Dialled,
             ..first
         };
-        let call = LocalCall {
-            report,
-            invitation,
-            route: None,
-            outgoing: None,
-            answered: None,
-            failure: None,
+        let returning = ReturnCall {
+            call: id,
+            caller: new.caller.clone(),
+            is_psap_callback: invite
+                .request
+                .headers
+                .lists(&HeaderName::Priority, attempts::PSAP_CALLBACK),
         };
-        self.begin_local_call(now, id, invite, new, call);
+        let row = RunningEmergency {
+            call: report,
+            phone: PhoneId::default(),
+            agent: None,
+            caller,
+            called: None,
+        };
+        self.begin_local_call(now, invite, new, LocalCall::new(row, None));
+        let ticket = self.core.ticket(TicketUse::ReturnCall(returning));
+        self.core.output(Output::LookUp { ticket, user, dialled: None });
     }
 
-    fn begin_local_call(
-        &mut self,
-        now: Now,
-        id: LegId,
-        invite: Incoming<'_>,
-        new: NewCall,
-        call: LocalCall,
-    ) {
-        let server_tx = invite.server_tx;
-        // A phone that has lost its earlier calls must still get through.
+    fn begin_local_call(&mut self, now: Now, invite: Incoming<'_>, new: NewCall, call: LocalCall) {
+        let (server_tx, report) = (invite.server_tx, &call.row.call);
         let is_like = |other: &&LocalCall| {
-            (&other.report.origin.phone, other.report.kind)
-                == (&call.report.origin.phone, call.report.kind)
+            (&other.row.call.origin.phone, other.row.call.kind)
+                == (&report.origin.phone, report.kind)
+                && self.legs.contains_key(&other.row.caller.id)
         };
-        let mut earlier: Vec<_> = self
-            .core
-            .emergencies
-            .calls
-            .iter()
-            .filter(|(_, other)| is_like(other))
-            .map(|(id, other)| (other.report.began, *id))
-            .collect();
+        let earlier = self.core.emergencies.calls.values().filter(is_like);
+        let mut earlier: Vec<_> =
+            earlier.map(|other| (other.row.call.began, other.row.caller.id)).collect();
         // Anybody can dial a shown number, and must not push the rescuers off the line.
-        if call.report.kind == EmergencyKind::Return
-            && earlier.len() >= EMERGENCY_CALLS_PER_PHONE_MAX
-        {
-            return self.core.refuse_call(
-                now,
-                server_tx,
-                StatusCode::BUSY_HERE,
-                "the phone has several return calls",
-            );
+        if call.is_return() && earlier.len() >= EMERGENCY_CALLS_PER_PHONE_MAX {
+            let why = "the phone has several return calls";
+            return self.core.refuse_call(now, server_tx, StatusCode::BUSY_HERE, why);
         }
+        // A phone that has lost its earlier calls must still get through.
         earlier.sort_unstable();
         for (_, old) in earlier.into_iter().rev().skip(EMERGENCY_CALLS_PER_PHONE_MAX - 1) {
             self.with_leg(old, |core, leg| core.hang_up(now, leg, LegEnd::Done));
         }
         let core = &mut self.core;
         // Somebody is told even if the call fails right here.
-        core.output(Output::Emergency(Box::new(call.report.clone())));
-        let has_no_trunk = call.route.as_ref().is_some_and(|route| route.trunks.is_empty());
-        core.emergencies.calls.insert(id, call);
+        core.output(Output::Emergency(Box::new(report.clone())));
+        let (leg, has_no_trunk) =
+            (call.row.caller.id, call.untried.as_ref().is_some_and(VecDeque::is_empty));
+        core.emergencies.calls.insert(call.row.call.id, call);
         // Another node may have a trunk in its own settings, and the phone tries it after this refusal.
         if has_no_trunk {
-            return core.refuse_call(
-                now,
-                server_tx,
-                StatusCode::SERVICE_UNAVAILABLE,
-                "no trunk for emergency calls",
-            );
+            let why = "no trunk for emergency calls";
+            return core.refuse_call(now, server_tx, StatusCode::SERVICE_UNAVAILABLE, why);
         }
-        self.accept_invite(now, invite, NewCall { local_id: Some(id), ..new });
+        self.accept_invite(now, invite, NewCall { local_id: Some(leg), ..new });
     }
 }
 
+/// A return call whose phone is being looked up.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReturnCall {
+    call: u64,
+    caller: CallerNumber,
+    is_psap_callback: bool,
+}
+
 impl Core {
-    fn local_leg_id(&mut self) -> LegId {
-        let [high, low] = [(); 2].map(|()| u64::from(self.prng.below(1 << 28)));
-        LegId { ordinal: Ordinal(FIRST_ORDINAL | high << 28 | low), ..LegId::default() }
+    /// This node, also while it has no epoch.
+    fn owner_now(&self) -> Owner {
+        Owner { node: self.settings.node, epoch: self.epoch().unwrap_or_default() }
+    }
+
+    /// `beside` is the ordinal of another leg of the same call.
+    fn new_emergency_leg(&mut self, owner: Owner, beside: Option<u64>) -> EmergencyLeg {
+        let [drawn, own] = [(); 2].map(|()| u64::from(self.prng.below(1 << OWN_BITS)));
+        let shared = beside.map_or(drawn, |ordinal| ordinal >> OWN_BITS);
+        let id = LegId {
+            ordinal: Ordinal(FIRST_ORDINAL | shared << OWN_BITS | own),
+            ..LegId::default()
+        };
+        EmergencyLeg::wanted(id, owner)
+    }
+
+    fn await_return_of(&mut self, now: Now, call: &EmergencyCall) {
+        if call.origin.return_to.is_some() {
+            let key = (call.origin.shown_number.clone(), call.kind == EmergencyKind::Test);
+            self.emergencies.shown.retain(|_, call| call.awaits_return(utc(now)));
+            self.emergencies.shown.insert(key, call.clone());
+        }
+    }
+
+    fn calls_to_return(&self) -> impl Iterator<Item = &EmergencyCall> {
+        self.trunks.emergency.awaiting_return.iter().chain(self.emergencies.shown.values())
     }
 
     pub(crate) fn awaits_return_calls(&self) -> bool {
-        !self.emergencies.shown.is_empty() || !self.trunks.emergency.awaiting_return.is_empty()
+        self.calls_to_return().next().is_some()
     }
 
     /// True for an INVITE to what is an emergency number at some site.
     pub(crate) fn may_be_emergency(&self, invite: &Request) -> bool {
-        digits_of(invite).is_some_and(|digits| self.trunks.emergency.numbers.contains(&digits))
+        let Some(digits) = dialled_in(invite).map(|text| digits_of(&text)) else { return false };
+        let known = &self.trunks.emergency;
+        known.numbers.contains(&digits)
+            || may_reach_help(&digits) && known.may_be_help(self.settings.numbers.plan, &digits)
+    }
+
+    /// True for an INVITE to a number of the center that is short enough to reach help somewhere.
+    pub(crate) fn is_for_short_number(&self, invite: &Request) -> bool {
+        dialled(&invite.uri).is_some_and(|text| self.trunks.emergency.of_center.contains(&text))
     }
 
     /// True for an INVITE whose number ends like one that rescuers may call back. Its trunk's spelling is not known yet.
-    pub(crate) fn may_be_return_call(&self, invite: &Request) -> bool {
-        let mut known =
-            self.trunks.emergency.awaiting_return.iter().chain(self.emergencies.shown.values());
-        known.any(|call| {
+    fn may_be_return_call(&self, invite: &Request) -> bool {
+        self.calls_to_return().any(|call| {
             let shown = &call.origin.shown_number;
             let end = shown.get(shown.len().saturating_sub(TELLING_DIGITS)..).unwrap_or(shown);
             dialled(&invite.uri).is_some_and(|number| number.ends_with(end))
+                || is_for_contact_of(invite, call)
         })
     }
 
-    /// Notes why the outgoing leg of an emergency call has not come about.
-    pub(crate) fn local_leg_failed(&mut self, leg: LegId, fact: Fact) {
-        let call = self.emergencies.calls.values_mut().find(|call| call.outgoing == Some(leg));
-        if let (Some(call), Fact::Failed(cause)) = (call, fact) {
-            call.failure = Some(cause.into());
-        }
-    }
-
-    /// The first of an emergency call's trunks that has an address left. Addresses that fail come last.
-    pub(crate) fn emergency_peer(
-        &mut self,
-        now: Now,
-        route: &Route,
-        fits: impl Fn(&Name, SocketAddr) -> bool,
-    ) -> Option<(Name, SocketAddr)> {
-        let found = route.trunks.iter().filter_map(|name| {
-            let line = self.trunks.get(name)?;
-            let at = line.pick_peer(now, &mut self.prng, |at| fits(name, at))?;
-            Some((!line.works_at(now, at), name, at))
-        });
-        found.min_by_key(|(fails, ..)| *fails).map(|(_, name, at)| (name.clone(), at))
+    fn call_of_leg(&mut self, leg: LegId) -> Option<&mut LocalCall> {
+        self.emergencies.calls.values_mut().find(|call| call.leg_ids().any(|own| own == leg))
     }
 }

@@ -13,7 +13,7 @@ use tandem_routing::{
 use tandem_sip::{
     dialog::{Dialog, Hops, Security, next_max_forwards, session_timer::SessionTimer},
     message::{Request, StatusCode},
-    sdp::{Capabilities, LocalDescription, Negotiated, Profile, SdpVersionBlock},
+    sdp::{Capabilities, LocalDescription, Negotiated, Profile, SdpVersionBlock, Srtp},
     text::SipText,
     transaction::{Flow, ServerTx},
 };
@@ -83,7 +83,9 @@ impl CallControl {
     /// Makes the leg and asks a relay for its socket, or sends the refusal. [`Core::admit`] goes on from there.
     pub(crate) fn accept_invite(&mut self, now: Now, invite: Incoming<'_>, call: NewCall) {
         let core = &mut self.core;
-        let Some(checked) = core.check_invite(now, &invite) else { return };
+        let Some(checked) = core.check_invite(now, &invite, call.local_id.is_some()) else {
+            return;
+        };
         let Incoming { server_tx, request, source, to_tag, .. } = invite;
         let dialog = match Dialog::uas(&request, to_tag, Security::Plain) {
             Ok(dialog) => dialog,
@@ -118,7 +120,12 @@ impl CallControl {
 
 impl Core {
     /// Validates an INVITE, and sends the refusal if it is unacceptable.
-    fn check_invite(&mut self, now: Now, invite: &Incoming<'_>) -> Option<Checked> {
+    fn check_invite(
+        &mut self,
+        now: Now,
+        invite: &Incoming<'_>,
+        is_emergency: bool,
+    ) -> Option<Checked> {
         let Incoming { server_tx, ref request, source, to_tag, policy } = *invite;
         let Some(srtp) = allowed(policy, leg_transport(source.transport)) else {
             self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
@@ -139,8 +146,13 @@ impl Core {
                 return None;
             }
         };
-        match read_offer(request, &Capabilities { srtp, ..self.capabilities.clone() }) {
+        let read = |srtp| read_offer(request, &Capabilities { srtp, ..self.capabilities.clone() });
+        match read(srtp) {
             Ok(agreed) => Some(Checked { policy, agreed, timer }),
+            // Help must not depend on what a phone offers with keys or without.
+            Err(_) if is_emergency && let Ok(agreed) = read(Srtp::Optional) => {
+                Some(Checked { policy: Encryption::IfOffered, agreed, timer })
+            }
             Err((status, why)) => {
                 self.refuse_call(now, server_tx, status, &why);
                 None

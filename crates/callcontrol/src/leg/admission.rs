@@ -73,7 +73,7 @@ impl CallControl {
         let kind = Kind::Caller(incoming.own.map(|(trunk, _)| trunk));
         let dialect = self.core.dialect(incoming.configured.as_ref());
         if self.core.awaits_return_calls()
-            && let Some(first) = self.call_to_return(now, &called(&request, &dialect))
+            && let Some(first) = self.call_to_return(now, &request, &called(&request, &dialect))
             && let Some(policy) = self.core.encryption_for(&incoming, source)
         {
             let caller = caller(&request, incoming.trust, &dialect);
@@ -128,7 +128,7 @@ impl CallControl {
 
 /// The candidates for the dialled number. Some carriers put the customer's account in the Request-URI and the
 /// dialled number in another header, which is tried when the Request-URI matches no queue.
-fn called(request: &Request, plan: &Dialect<'_>) -> Vec<Name> {
+fn called(request: &Request, plan: &Dialect) -> Vec<Name> {
     let called = plan.called(request);
     let user = called.target_user.as_ref().and_then(|user| user.expose_str());
     let mut texts: Vec<String> = user.map(str::to_owned).into_iter().collect();
@@ -149,7 +149,7 @@ fn called(request: &Request, plan: &Dialect<'_>) -> Vec<Name> {
 }
 
 /// The caller's number, or their name if they have none, unless they withhold it.
-fn caller(request: &Request, trust: identity::Trust, plan: &Dialect<'_>) -> CallerNumber {
+fn caller(request: &Request, trust: identity::Trust, plan: &Dialect) -> CallerNumber {
     let caller = identity::caller(request, trust);
     match caller.presentation {
         identity::Presentation::Allowed => {}

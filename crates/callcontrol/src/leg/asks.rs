@@ -75,14 +75,12 @@ impl CallControl {
     }
 }
 
-impl Core {
-    /// What an agent dialled, with the number that it may be.
-    pub(crate) fn target(&self, dialled: &str) -> Target {
-        let number = self.settings.numbers.read(dialled).ok();
-        let number = number.map(|read| CallerNumber::new(read.number.expose())).unwrap_or_default();
-        Target::Dialled { text: CallerNumber::new(dialled), number }
-    }
+/// What an agent has dialled. The shell reads it as it proposes the command, because the dial region is in the state.
+pub(super) fn unread(dialled: &str) -> Target {
+    Target::Dialled { text: CallerNumber::new(dialled), number: CallerNumber::default() }
+}
 
+impl Core {
     pub(crate) fn ask(&mut self, now: Now, leg: &mut Leg, ask: AgentRequest, id: RequestId) {
         if leg.asks.waiting.len() >= ASKS_PER_LEG_MAX {
             return self.ask_failed(
@@ -185,6 +183,7 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
         | Refusal::NoNumberToShow(_)
         | Refusal::TimeIsOutOfReach
         | Refusal::NoRedirect
+        | Refusal::RescuersAreThere
         | Refusal::NotTheirCaller
         | Refusal::QueueDoesNotRecord
         | Refusal::CallerHasDeclined

@@ -207,12 +207,17 @@ impl Core {
         leg: &mut Leg,
         status: Option<StatusCode>,
     ) {
-        let is_refused = !leg.may_be_moved()
-            && !leg.is_heard()
-            && status == Some(StatusCode::SERVER_INTERNAL_ERROR);
+        // A node with a lease learns from the log when its emergency call is taken over.
+        let is_apart = if leg.is_local() { !self.may_act(now) } else { !leg.may_be_moved() };
+        let is_refused =
+            is_apart && !leg.is_heard() && status == Some(StatusCode::SERVER_INTERNAL_ERROR);
         leg.sip.refused_since = is_refused.then(|| leg.sip.refused_since.unwrap_or(now.instant));
         if leg.sip.refused_since.is_some_and(|since| now.instant - since >= PEER_PROBE_EVERY / 2) {
-            self.ended(leg, LegEnd::PeerSilent);
+            if leg.is_local() {
+                leg.ownership = super::Ownership::Lost;
+            } else {
+                self.ended(leg, LegEnd::PeerSilent);
+            }
         }
     }
 

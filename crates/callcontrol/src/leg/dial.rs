@@ -27,12 +27,11 @@ use super::{
 use crate::{
     core::Core,
     derive,
-    emergency::Route,
+    emergency::EmergencyInvite,
     io::Now,
-    limits::EMERGENCY_RINGS_WITHIN,
-    limits::{TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
+    limits::{EMERGENCY_RINGS_WITHIN, TRUNK_INVITES_MAX, TRUNK_REACTS_WITHIN},
     replies::address_of,
-    trunks::{TrunkState, is_challenge, is_server_failure, numbers::written},
+    trunks::{TrunkState, is_challenge, is_server_failure},
 };
 
 /// What a leg needs for its trunk and for headers that pass.
@@ -41,7 +40,8 @@ pub(crate) struct TrunkSide {
     /// The configured trunk, if this node admitted or dialled the call.
     pub(crate) name: Option<Name>,
     /// Present on the outgoing leg of an emergency call.
-    pub(crate) emergency: Option<Box<Route>>,
+    pub(crate) emergency: Option<Box<EmergencyInvite>>,
+    pub(super) screening: super::screening::Step,
     dialling: Option<Box<Dialling>>,
     pub(crate) provisionals: Provisionals,
     pub(super) returning: Option<Box<Returning>>,
@@ -104,6 +104,9 @@ impl Core {
 
     /// True when the leg's INVITE may be sent. For a configured trunk the log must have it first.
     pub(crate) fn may_invite(&mut self, now: Now, leg: &mut Leg) -> bool {
+        if !self.is_screened(leg) {
+            return false;
+        }
         match &leg.trunk.dialling {
             Some(dialling) => dialling.step == DialState::Logged,
             None if leg.trunk_name().is_none() => true,
@@ -121,8 +124,23 @@ impl Core {
         &mut self,
         now: Now,
         leg: &mut Leg,
-        failed: Vec<(Name, Option<SocketAddr>)>,
+        mut failed: Vec<(Name, Option<SocketAddr>)>,
     ) -> bool {
+        // An early answer with keys has made the leg an encrypted one for good, and the next trunk may know no keys.
+        if let Some(route) =
+            leg.trunk.emergency.as_ref().filter(|_| leg.media.encryption.protection().is_some())
+        {
+            if leg.is_local() {
+                self.call_anew_without(leg.id, leg.trunk_name());
+                return false;
+            }
+            let is_plain = |name: &&Name| {
+                self.trunks
+                    .get(name)
+                    .is_some_and(|line| line.transport() != tandem_sip::transaction::Transport::Tls)
+            };
+            failed.extend(route.trunks.iter().filter(is_plain).map(|name| (name.clone(), None)));
+        }
         let Some(dials) = self.next_invite(now, leg, &failed) else { return false };
         self.log_invite(
             leg,
@@ -153,10 +171,13 @@ impl Core {
                 line.uri(Some(line.user()))?
             }
         };
+        let wanted = &invitation.target.contact_uri;
         let invite = TrunkInvite {
-            to: self
-                .number_uri(line, invitation.target.contact_uri.strip_prefix("tel:")?)?
-                .expose(),
+            to: match wanted.strip_prefix("tel:") {
+                Some(number) => self.number_uri(line, number)?.expose(),
+                // Rescuers have named it in a REFER.
+                None => wanted.clone(),
+            },
             from: from.expose(),
             cseq,
             peer: record::endpoint(at),
@@ -166,7 +187,7 @@ impl Core {
     }
 
     fn number_uri(&self, line: &TrunkState, number: &str) -> Option<Uri> {
-        line.uri(Some(&written(number, line.trunk.numbers_out, &self.settings.numbers)))
+        line.uri(Some(&self.written_for(line, number)))
     }
 
     /// The number that the called party is to see.
@@ -265,7 +286,7 @@ impl Core {
         }
         let (trunk, mut failed) = (dialling.dials.trunk.clone(), dialling.failed.clone());
         // The called phone must not ring twice. An emergency call is tried wherever it can be.
-        if invite.rang.is_some() && !leg.is_local() {
+        if invite.rang.is_some() && !leg.calls_for_help() {
             return false;
         }
         if let Some(challenge) = response.filter(|response| is_challenge(response.status)) {
@@ -295,7 +316,7 @@ impl Core {
         }
         let at = leg.sip.peer;
         let how = response.map_or("no answer".to_owned(), |it| it.status.code().to_string());
-        if leg.is_local() && !is_server_failure(response) {
+        if leg.calls_for_help() && !is_server_failure(response) {
             failed.push((trunk, Some(at)));
             return self.dial_next(now, leg, failed);
         }
@@ -362,7 +383,7 @@ impl Core {
         if invite.heard == Heard::Something {
             // An emergency call does not wait for minutes behind a proxy that has only said 100.
             let due = invite.sent + EMERGENCY_RINGS_WITHIN;
-            if !leg.is_local()
+            if !leg.calls_for_help()
                 || invite.rang.is_some()
                 || self.next_invite(now, leg, &failed).is_none()
             {

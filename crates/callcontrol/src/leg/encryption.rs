@@ -50,7 +50,11 @@ impl OwnKeys {
         let suites = if wanted == Srtp::Never { &[] } else { &Suite::ALL[..] };
         (1..)
             .zip(suites)
-            .map(|(tag, suite)| CryptoLine { tag, key: self.get_or_make(*suite, prng) })
+            .map(|(tag, suite)| CryptoLine {
+                tag,
+                key: self.get_or_make(*suite, prng),
+                has_plain_rtcp: false,
+            })
             .collect()
     }
 }
@@ -191,7 +195,9 @@ impl Leg {
     pub(crate) fn srtp_over(&self, transport: Transport) -> Option<Srtp> {
         let encryption = &self.media.encryption;
         match (&encryption.on, allowed(encryption.policy, transport)?) {
-            (Some(on), _) => (transport == Transport::Tls).then_some(Srtp::Required(on.profile)),
+            (Some(on), _) => {
+                self.may_send_keys_over(transport).then_some(Srtp::Required(on.profile))
+            }
             // A new owner would not know of a change that its predecessor had no time to log.
             (None, Srtp::Optional) if self.is_established() && self.media.remote.is_some() => {
                 Some(Srtp::Never)
@@ -199,6 +205,12 @@ impl Leg {
             (None, Srtp::Optional) if encryption.are_keys_refused => Some(Srtp::Never),
             (None, wanted) => Some(wanted),
         }
+    }
+
+    /// Keys travel in clear only for a phone that would otherwise not talk with rescuers (invariant E1).
+    pub(super) fn may_send_keys_over(&self, transport: Transport) -> bool {
+        transport == Transport::Tls
+            || self.is_local() && !self.calls_for_help() && self.media.encryption.on.is_some()
     }
 
     /// True when the peer's answer goes on in clear. The leg cannot follow (invariant E1), and would stay silent.
@@ -224,13 +236,18 @@ impl Leg {
     ) -> Vec<CryptoLine> {
         let media = &mut self.media;
         let chosen = match agreed {
-            Some(agreed) => agreed.remote_crypto.as_ref().map(|line| (line.tag, line.key.suite)),
-            None => media.encryption.suite().map(|suite| (1, suite)),
+            Some(agreed) => agreed
+                .remote_crypto
+                .as_ref()
+                .map(|line| (line.tag, line.key.suite, line.has_plain_rtcp)),
+            None => media.encryption.suite().map(|suite| (1, suite, false)),
         };
         let next = if at == Socket::Next { media.successor.as_mut() } else { None };
         let keys = next.and_then(|next| next.keys_in_offer()).unwrap_or(&mut media.encryption.ours);
         match chosen {
-            Some((tag, suite)) => vec![CryptoLine { tag, key: keys.get_or_make(suite, prng) }],
+            Some((tag, suite, has_plain_rtcp)) => {
+                vec![CryptoLine { tag, key: keys.get_or_make(suite, prng), has_plain_rtcp }]
+            }
             None if agreed.is_some() => Vec::new(),
             None => keys.offer(wanted, prng),
         }

@@ -97,8 +97,14 @@ impl Core {
             }
             return;
         }
+        if leg.trunk.emergency.is_some() {
+            self.emergency_leg_failed(leg.id, fact);
+        }
         if leg.is_local() {
-            self.local_leg_failed(leg.id, fact);
+            if fact == Fact::Confirmed && is_settled(leg) {
+                self.end_takeover(leg);
+            }
+            let fact = if fact == Fact::Confirmed { Fact::Report } else { fact };
             if is_last(fact) {
                 leg.ownership = Ownership::Over;
             } else if matches!(fact, Fact::Dials | Fact::Report) && !leg.facts.contains(&fact) {
@@ -125,6 +131,9 @@ impl Core {
         // The ACK leaves before the answer is proposed, because a node that adopts an answered leg sends none.
         self.ack_if_tag_is_logged(leg);
         if leg.telling.is_some() || self.incarnation.is_none() || leg.is_local() {
+            return;
+        }
+        if matches!(leg.stage, Stage::Over) && leg.awaits_rescuers() {
             return;
         }
         while let Some(fact) = leg.facts.pop_front() {

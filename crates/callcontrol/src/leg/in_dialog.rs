@@ -6,7 +6,7 @@ use tandem_cluster::command::LegEnd;
 use tandem_sip::{
     dialog::{GlareVerdict, IncomingOffer, OkStep, session_timer},
     message::{HeaderName, Method, Request, StatusCode},
-    sdp::{Negotiated, accept_answer, answer},
+    sdp::{Direction, Negotiated, accept_answer, answer},
     text::SipText,
     transaction::{Flow, ServerTx},
 };
@@ -67,7 +67,8 @@ impl Core {
             Method::Prack => self.progress_acknowledged(now, leg, server_tx, request, to_tag),
             Method::Options => self.answer_described(now, server_tx, StatusCode::OK),
             Method::Refer if leg.may_ask() => self.refer(now, leg, server_tx, request),
-            // Only agents transfer.
+            Method::Refer if leg.is_rescuers() => self.rescuers_refer(now, leg, server_tx, request),
+            // Only agents and rescuers transfer.
             Method::Refer => self.answer(now, server_tx, StatusCode::FORBIDDEN),
             Method::Notify => self.notified(now, leg, server_tx, request),
             Method::Info => self.info(now, leg, server_tx, request),
@@ -116,6 +117,12 @@ impl Core {
             Ok(agreed) => agreed,
             Err((status, _)) => return self.answer(now, server_tx, status),
         };
+        let holds = |agreed: &Negotiated| {
+            agreed.direction != Direction::SendRecv || agreed.remote.rtp_address().is_none()
+        };
+        if leg.is_with_rescuers() && agreed.as_ref().is_some_and(holds) {
+            return self.answer(now, server_tx, StatusCode::NOT_ACCEPTABLE_HERE);
+        }
         let before = leg.sip.timer;
         leg.sip.timer = timer.or(before);
         let done = if request.method == Method::Invite {

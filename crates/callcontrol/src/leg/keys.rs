@@ -13,7 +13,7 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Kind, Leg, TimerKind, facts::Fact};
+use super::{Kind, Leg, TimerKind, asks::unread, facts::Fact};
 use crate::{
     core::Core,
     io::{KeySpec, Now, SignalledKey},
@@ -52,6 +52,7 @@ fn read_command(typed: &str) -> Typed<'_> {
     let target = typed.get(2..).and_then(|rest| rest.strip_suffix('#'));
     match (typed.get(..2), target) {
         (None, _) if typed == "*" => Typed::Unfinished,
+        (Some("**"), _) => Typed::Unfinished,
         (Some("*0"), _) => Typed::Command(AgentRequest::Resume),
         (Some("*3"), _) => Typed::Command(AgentRequest::Join),
         (Some("*4"), _) => Typed::Command(AgentRequest::Complete),
@@ -133,7 +134,11 @@ impl Core {
 
     fn agents_key(&mut self, now: Now, leg: &mut Leg, key: char, number: u64) {
         let mut typed = std::mem::take(&mut leg.keys.typed);
-        if key == '*' {
+        if typed == "**" {
+            // Two stars send one, and the key behind them is the other party's, whatever it is.
+            return;
+        }
+        if key == '*' && typed != "*" {
             typed.clear();
         }
         typed.push(key);
@@ -144,8 +149,8 @@ impl Core {
                 return self.set_timer(leg.id, TimerKind::Keys, now.instant + KEYS_APART_MAX);
             }
             Typed::Command(ask) => ask,
-            Typed::Transfer(target) => AgentRequest::Transfer(self.target(target)),
-            Typed::Consult(target) => AgentRequest::Consult(self.target(target)),
+            Typed::Transfer(target) => AgentRequest::Transfer(unread(target)),
+            Typed::Consult(target) => AgentRequest::Consult(unread(target)),
         };
         self.ask(now, leg, ask, RequestId::Key(number));
     }
@@ -155,8 +160,8 @@ impl Core {
         if leg.kind == Kind::FeatureCode {
             return self.code_refused(now, leg, "no number and PIN came in time");
         }
-        // A single star was meant for somebody else.
-        if std::mem::take(&mut leg.keys.typed).len() > 1 {
+        // Stars alone were meant for somebody else.
+        if std::mem::take(&mut leg.keys.typed).contains(|key| key != '*') {
             self.play_refusal(now, leg);
         }
         self.settle_keys(leg);

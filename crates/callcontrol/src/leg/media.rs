@@ -37,7 +37,8 @@ use crate::{
         Side, Source, Tone,
     },
     limits::{
-        MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, NEW_SOCKET_AWAITED, REFUSED_AUDIO_TOLD_AFTER,
+        EMERGENCY_RELAY_TRIES, MEDIA_AGAIN, MEDIA_AGAIN_MAX, MEDIA_TRIES, NEW_SOCKET_AWAITED,
+        REFUSED_AUDIO_TOLD_AFTER,
     },
 };
 
@@ -167,7 +168,9 @@ impl Core {
             }
             MediaReply::Removed => {}
             // The relay has seen a higher epoch: another node acts for this leg.
-            MediaReply::Fenced if self.side == Side::Cluster => leg.ownership = Ownership::Lost,
+            MediaReply::Fenced if self.side == Side::Cluster || leg.is_local() => {
+                leg.ownership = Ownership::Lost
+            }
             // The copy would never hear of that, and so never give the leg to anybody.
             MediaReply::Fenced => self.ended(leg, LegEnd::PeerSilent),
             MediaReply::Stale => {
@@ -264,6 +267,10 @@ impl Core {
                 leg.media.unanswered =
                     Some(self.change_relay(now, leg, self.settings.relay.clone()));
                 return self.sync_media(leg);
+            }
+            // The phone may know no other node, and our relay may be back in a moment.
+            if leg.is_local() && leg.media.failures <= EMERGENCY_RELAY_TRIES {
+                return self.set_timer(leg.id, TimerKind::Media, now.instant + MEDIA_AGAIN);
             }
             let status = StatusCode::SERVICE_UNAVAILABLE;
             return self.refuse_admission(now, leg, status, "no relay");
@@ -563,9 +570,10 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
         Some(Goal::RingBack) => Source::Tone(Tone::RingBack),
-        // On hold, whatever the other phone sends meanwhile.
+        // On hold, whatever the other phone sends meanwhile. Rescuers may be telling the caller to stay on the line.
         Some(Goal::Talk(bridge))
             if is_deaf(bridge.media.direction)
+                && !leg.is_with_rescuers()
                 && (!leg.kind.is_a_phones() || leg.is_internal()) =>
         {
             treatment()

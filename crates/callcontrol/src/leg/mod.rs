@@ -32,6 +32,7 @@ pub(crate) mod reinvite;
 pub(crate) mod returning;
 pub(crate) mod ring;
 pub(crate) mod ringing;
+mod screening;
 pub(crate) mod session_timer;
 mod sip_side;
 pub(crate) mod stream;

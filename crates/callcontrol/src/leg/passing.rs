@@ -229,14 +229,11 @@ impl Core {
         self.pass_on(leg, &mut invite.headers);
         if matches!(leg.kind, Kind::ToTrunk(_)) {
             invite.headers.set(HeaderName::Supported, SipText::from_static("timer, 100rel"));
+            invite.headers.set(super::progress::EARLY_MEDIA, SipText::from_static("supported"));
             self.show_number(leg, &mut invite.headers);
-            if leg.is_local() {
-                // RFC 3261 section 20.26.
-                invite.headers.push(
-                    HeaderName::Other(SipText::from_static("Priority")),
-                    SipText::from_static("emergency"),
-                );
-            }
+        }
+        if let Some(emergency) = &leg.trunk.emergency {
+            emergency.add_to(invite);
         }
         leg.offer_attended_transfer(&mut invite.headers);
         let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) else {

@@ -22,13 +22,13 @@ use tandem_sip::message::StatusCode;
 use super::{
     Kind, Leg, TimerKind,
     accept::{Incoming, NewCall},
+    asks::unread,
     listening::Listening,
     refer::dialled,
 };
 use crate::{
     CallControl,
     core::{Core, TicketUse},
-    emergency::digits_of,
     io::{AgentPin, NoOutcome, Note, Now, Output, Source, Tone},
     limits::{
         ADMIT_WITHIN, KEYS_PER_COMMAND_MAX, LEGS_MAX, PIN_LOCK, PIN_TRIES_MAX, PIN_WITHIN,
@@ -112,11 +112,9 @@ impl Dialled {
 
 impl CallControl {
     /// An INVITE from a phone that has proved who it is.
-    pub(crate) fn phone_invites(&mut self, now: Now, invite: PhoneInvite) {
-        if let Some(number) =
-            digits_of(&invite.request).filter(|it| invite.account.emergency.takes(it))
-        {
-            return self.emergency_invite(now, invite, number);
+    pub(crate) fn phone_invites(&mut self, now: Now, mut invite: PhoneInvite) {
+        if let Some(help) = invite.account.help.take() {
+            return self.emergency_invite(now, invite, &help);
         }
         let PhoneInvite { server_tx, request, source, to_tag, user, account } = invite;
         let core = &mut self.core;
@@ -132,7 +130,7 @@ impl CallControl {
             }
             (None, Some(agent)) if !text.starts_with('*') || text.starts_with(SUPERVISE_CODE) => (
                 Kind::FromPhone,
-                Dialled::Third { agent, target: core.target(text.trim_end_matches('#')) },
+                Dialled::Third { agent, target: unread(text.trim_end_matches('#')) },
                 String::new(),
             ),
             (None, _) => {

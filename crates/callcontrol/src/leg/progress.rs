@@ -5,7 +5,7 @@ use bytes::Bytes;
 use tandem_cluster::calls::leg::MediaDirection;
 use tandem_sip::{
     dialog::{Dialog, RequestParts, Security},
-    message::{HeaderName, Method, Request, Response, StatusCode},
+    message::{HeaderName, Headers, Method, Request, Response, StatusCode},
     sdp::Negotiated,
     text::SipText,
     transaction::{ClientTx, Hop, ServerTx},
@@ -20,6 +20,8 @@ use super::{
 };
 use crate::{core::Core, io::Now, limits::PRACKS_MAX, replies::address_of, trunks::is_challenge};
 
+pub(super) const EARLY_MEDIA: HeaderName = HeaderName::Other(SipText::from_static("P-Early-Media"));
+
 /// What the provisional responses to our INVITE have settled.
 #[derive(Debug)]
 pub(crate) struct Provisionals {
@@ -29,6 +31,8 @@ pub(crate) struct Provisionals {
     /// Those that may still be challenged.
     challengeable: Vec<(ClientTx, Request, Hop)>,
     forks: Vec<Fork>,
+    /// The carrier takes our audio and keys before the answer.
+    is_two_way: bool,
 }
 
 /// One early dialog. Each has its own answer to our offer (RFC 6337 section 3.1.1).
@@ -45,7 +49,13 @@ struct Fork {
 
 impl Default for Provisionals {
     fn default() -> Self {
-        Self { invite_cseq: INVITE_CSEQ, pracks: 0, challengeable: Vec::new(), forks: Vec::new() }
+        Self {
+            invite_cseq: INVITE_CSEQ,
+            pracks: 0,
+            challengeable: Vec::new(),
+            forks: Vec::new(),
+            is_two_way: false,
+        }
     }
 }
 
@@ -104,21 +114,29 @@ impl Core {
         }
         let Stage::Inviting(invite) = &leg.stage else { return };
         let offered = invite.offered.clone();
-        if response.body.is_empty() || !matches!(leg.kind, Kind::ToTrunk(_)) {
+        if !matches!(leg.kind, Kind::ToTrunk(_)) {
             return;
+        }
+        if response.body.is_empty() {
+            return self.follow_early_media(now, leg, tag, &response.headers);
         }
         if self.take_answer(now, leg, &offered, response)
             && let Some(fork) = leg.trunk.provisionals.fork(tag)
         {
             fork.answer = Bytes::copy_from_slice(&response.body);
             fork.agreed.clone_from(&leg.sip.agreed);
-            self.listen_early(now, leg);
+            self.listen_early(now, leg, &response.headers);
         }
     }
 
-    /// Nobody is heard at the other end before it answers. Some emergency services talk without ever answering.
-    fn listen_early(&mut self, now: Now, leg: &mut Leg) {
-        if !leg.is_local() {
+    /// Nobody is heard at the other end before it answers, unless the carrier asks for that (RFC 5009), as for the menu
+    /// of a free number. Some emergency services talk without ever answering.
+    fn listen_early(&mut self, now: Now, leg: &mut Leg, headers: &Headers) {
+        if headers.has(&EARLY_MEDIA) {
+            let takes_ours = |word| headers.lists(&EARLY_MEDIA, word);
+            leg.trunk.provisionals.is_two_way = takes_ours("sendrecv") || takes_ours("recvonly");
+        }
+        if !leg.calls_for_help() && !leg.trunk.provisionals.is_two_way {
             leg.media.turn(now, leg.epoch, MediaDirection::ReceiveOnly, &mut self.prng);
         }
         self.sync_media(leg);
@@ -161,7 +179,25 @@ impl Core {
         if let Some((agreed, fork)) = agreed.zip(leg.trunk.provisionals.fork(update.from.tag())) {
             leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
             (fork.agreed, leg.sip.agreed) = (Some(agreed.clone()), Some(agreed));
-            self.listen_early(now, leg);
+            self.listen_early(now, leg, &update.headers);
+        } else {
+            self.follow_early_media(now, leg, update.from.tag(), &update.headers);
+        }
+    }
+
+    /// A carrier may say later, and without a session description, that it takes our audio (RFC 5009 section 8).
+    fn follow_early_media(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        tag: Option<&SipText>,
+        headers: &Headers,
+    ) {
+        let agreed = leg.trunk.provisionals.fork(tag).and_then(|fork| fork.agreed.clone());
+        if let Some(agreed) = agreed.filter(|_| headers.has(&EARLY_MEDIA)) {
+            leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
+            leg.sip.agreed = Some(agreed);
+            self.listen_early(now, leg, headers);
         }
     }
 

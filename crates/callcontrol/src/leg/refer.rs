@@ -18,7 +18,7 @@ use tandem_sip::{
     transaction::ServerTx,
 };
 
-use super::{Leg, TakeoverStep};
+use super::{Leg, TakeoverStep, asks::unread};
 use crate::{core::Core, io::Now, limits::TRANSFER_FORGOTTEN_AFTER};
 
 const SIPFRAG: SipText = SipText::from_static("message/sipfrag");
@@ -77,15 +77,17 @@ impl Core {
         if leg.asks.referral.is_some() {
             return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
         }
-        let ask = match request.headers.replaced_by_refer() {
-            Ok(Some(call_id)) => {
-                call_id.text().to_str().map(|it| AgentRequest::Replace { call_id: it.to_owned() })
-            }
-            Ok(None) => request.headers.refer_to().ok().flatten().map(|to| {
-                AgentRequest::Transfer(self.target(&dialled(&to.uri).unwrap_or_default()))
-            }),
-            Err(_) => None,
-        };
+        let ask =
+            match request.headers.replaced_by_refer() {
+                Ok(Some(call_id)) => call_id
+                    .text()
+                    .to_str()
+                    .map(|it| AgentRequest::Replace { call_id: it.to_owned() }),
+                Ok(None) => request.headers.refer_to().ok().flatten().map(|to| {
+                    AgentRequest::Transfer(unread(&dialled(&to.uri).unwrap_or_default()))
+                }),
+                Err(_) => None,
+            };
         let Some(ask) = ask else {
             leg.asks.reported = Some((now.instant, StatusCode::BAD_REQUEST));
             return self.answer(now, server_tx, StatusCode::BAD_REQUEST);
@@ -93,6 +95,19 @@ impl Core {
         let cseq = request.cseq.number;
         leg.asks.referral = Some(Box::new(Referral { cseq, unanswered: Some(server_tx) }));
         self.ask(now, leg, ask, RequestId::Refer(cseq));
+    }
+
+    /// Accepts a REFER that the log has no say in.
+    pub(crate) fn accept_referral(
+        &mut self,
+        now: Now,
+        leg: &mut Leg,
+        server_tx: ServerTx,
+        refer: &Request,
+    ) {
+        let referral = Referral { cseq: refer.cseq.number, unanswered: Some(server_tx) };
+        leg.asks.referral = Some(Box::new(referral));
+        self.transfer_began(now, leg);
     }
 
     /// The log has accepted the transfer.

@@ -21,7 +21,6 @@ use crate::{
     core::Core,
     io::{Note, Now},
     replies::own_uri,
-    trunks::numbers::written,
 };
 
 /// The latest attempt. It is kept when the log gives up, because the carrier may still succeed.
@@ -103,8 +102,7 @@ impl Core {
     /// The number as the caller's trunk wants it.
     fn at_carrier(&self, leg: &Leg, wanted: &Return) -> Option<NameAddr> {
         let line = self.trunk_state(leg)?;
-        let number =
-            written(wanted.number.expose(), line.trunk.numbers_out, &self.settings.numbers);
+        let number = self.written_for(line, wanted.number.expose());
         let uri = line.uri(Some(&number)).unwrap_or_else(|| own_uri(Some(&number), leg.sip.peer));
         Some(NameAddr::from_uri(uri))
     }

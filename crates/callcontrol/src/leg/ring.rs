@@ -106,7 +106,7 @@ impl Core {
         }
         self.describe_call(leg, &mut request);
         let whole = request.clone();
-        fit_to_transport(&mut request, leg.sip.transport);
+        fit_to_transport(&mut request, leg, leg.sip.transport);
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
@@ -368,6 +368,9 @@ impl Core {
             return self.tell(leg, Fact::Ended(LegEnd::Done));
         }
         let status = invite.refused.or(status).map(StatusCode::code);
+        if leg.is_local() && matches!(status, Some(488 | 606)) {
+            self.offer_otherwise(leg.id);
+        }
         // Telephone networks say 408 and 480 when nobody has answered (RFC 3398 section 8.2.6.1).
         let is_placed =
             !leg.is_internal() && leg.view.as_ref().is_some_and(|view| view.sip.is_placed);
@@ -434,6 +437,16 @@ impl Core {
     pub(crate) fn rang_long_enough(&mut self, now: Now, leg: &mut Leg) {
         self.give_up_unheard(now, leg);
         match &leg.stage {
+            // Some emergency services talk without ever answering.
+            Stage::Inviting(_)
+                if leg.calls_for_help() && leg.media.audio == super::AudioState::Receiving =>
+            {
+                self.set_timer(
+                    leg.id,
+                    TimerKind::Ring,
+                    now.instant + crate::limits::EMERGENCY_RING,
+                );
+            }
             Stage::Inviting(_) => self.cancel_invite(now, leg, CancelledFor::NotAnswered),
             // Our relay was unavailable the whole time.
             Stage::Preparing => self.cannot_ring(leg),
@@ -470,8 +483,8 @@ impl Core {
 }
 
 /// Takes out of an INVITE what must not, or cannot, travel this way.
-pub(super) fn fit_to_transport(invite: &mut Request, transport: LegTransport) {
-    if transport != LegTransport::Tls {
+pub(super) fn fit_to_transport(invite: &mut Request, leg: &Leg, transport: LegTransport) {
+    if !leg.may_send_keys_over(transport) {
         invite.body = without_keys(&invite.body);
     }
     passing::fit_into_datagram(invite, transport);

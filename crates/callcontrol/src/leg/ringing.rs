@@ -90,8 +90,8 @@ impl Core {
                 self.contact_towards(leg.id, sip_transport(at.transport), Some(&request.uri));
             request.headers.remove(&HeaderName::Contact);
             request.headers.push_address(HeaderName::Contact, &contact);
-            fit_to_transport(&mut request, at.transport);
-            let hop = self.hop(sip_transport(at.transport), at.peer, None);
+            fit_to_transport(&mut request, leg, at.transport);
+            let hop = Hop { passes_gate: leg.is_local(), ..self.hop_to(&at) };
             match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
                 Ok(client_tx) => {
                     others.push(OtherPhone { client_tx, request, heard: Heard::Nothing, at });

@@ -12,8 +12,8 @@ use tandem_sip::{
 use super::{Open, OpenStage, Registrar, user_in};
 use crate::{
     core::Core,
-    emergency::digits_of,
     io::{Now, PhoneAccount},
+    leg::home::StrayRequest,
     limits::REGISTERS_OPEN_MAX,
 };
 
@@ -25,6 +25,13 @@ pub(crate) struct PhoneInvite {
     pub(crate) to_tag: SipText,
     pub(crate) user: Name,
     pub(crate) account: Box<PhoneAccount>,
+}
+
+/// Whose an INVITE has turned out to be.
+pub(crate) enum Inviter {
+    Phone(PhoneInvite),
+    /// A carrier calls one of the center's numbers, which is an emergency number somewhere.
+    Trunk(StrayRequest),
 }
 
 impl Registrar {
@@ -69,13 +76,17 @@ impl Registrar {
         open: Open,
         to_tag: SipText,
         account: Option<Box<PhoneAccount>>,
-    ) -> Option<PhoneInvite> {
+    ) -> Option<Inviter> {
         let is_registered =
             account.as_ref().is_some_and(|it| it.is_registered_from(open.source.remote.ip()));
-        let is_emergency = account
-            .as_ref()
-            .zip(digits_of(&open.request))
-            .is_some_and(|(it, digits)| it.emergency.takes(&digits));
+        let is_emergency = account.as_ref().is_some_and(|account| account.help.is_some());
+        if account.is_none()
+            && core.is_for_short_number(&open.request)
+            && core.incoming_trunk(open.source.remote.ip(), &open.request).is_some()
+        {
+            let Open { server_tx, request, source, .. } = open;
+            return Some(Inviter::Trunk(StrayRequest { server_tx, request, source, to_tag }));
+        }
         if !is_registered && !is_emergency && !core.may_be_emergency(&open.request) {
             core.refuse_stranger(now, open.server_tx);
             return None;
@@ -87,6 +98,6 @@ impl Registrar {
             return None;
         };
         let Open { server_tx, request, source, user, .. } = open;
-        Some(PhoneInvite { server_tx, request, source, to_tag, user, account })
+        Some(Inviter::Phone(PhoneInvite { server_tx, request, source, to_tag, user, account }))
     }
 }

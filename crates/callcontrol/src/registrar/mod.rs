@@ -48,7 +48,7 @@ use crate::{
 };
 pub use credential::credential_secret;
 use credential::{nonce_key, unseal};
-pub(crate) use invites::PhoneInvite;
+pub(crate) use invites::{Inviter, PhoneInvite};
 use plan::{Plan, Refusal};
 use watch::{Phone, Watch, Watched};
 
@@ -193,10 +193,13 @@ impl Registrar {
 
     fn look_up(&mut self, core: &mut Core, open: Open) {
         let (number, user) = (self.next, open.user.clone());
+        let is_invite = open.request.method == Method::Invite;
+        let dialled = if is_invite { crate::emergency::dialled_in(&open.request) } else { None };
+        let dialled = dialled.map(|text| tandem_routing::name::CallerNumber::new(&text));
         self.next += 1;
         self.open.insert(number, open);
         let ticket = core.ticket(TicketUse::Register(number));
-        core.output(Output::LookUp { ticket, user });
+        core.output(Output::LookUp { ticket, user, dialled });
     }
 
     /// The phone that a request names was looked up. Returns an authentic INVITE.
@@ -206,7 +209,7 @@ impl Registrar {
         now: Now,
         number: u64,
         account: Option<Box<PhoneAccount>>,
-    ) -> Option<PhoneInvite> {
+    ) -> Option<Inviter> {
         let open = self.open.remove(&number)?;
         if let OpenStage::Inviting(to_tag) = &open.stage {
             let to_tag = to_tag.clone();
@@ -438,7 +441,7 @@ impl Registrar {
         let user = watched.user.clone();
         let ticket = core.ticket(TicketUse::Unwatch);
         self.leaving.insert(ticket, (phone, watched));
-        core.output(Output::LookUp { ticket, user });
+        core.output(Output::LookUp { ticket, user, dialled: None });
     }
 
     /// The agent of a phone that leaves was looked up.

@@ -7,12 +7,12 @@ use tandem_cluster::{
     ids::NodeId,
     machine::Machine,
     node::Node,
-    outgoing::emergency::EmergencyCall,
     seal::Sealed,
 };
+use tandem_numbers::Plan;
 use tandem_routing::trunk::Trunk;
 
-use crate::leg::record;
+use crate::{emergency::directory::EmergencyDirectory, leg::record};
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Directory {
@@ -21,16 +21,9 @@ pub struct Directory {
     pub(super) trunks: Vec<(Trunk, Listing)>,
     /// Where the other nodes speak SIP, running or not. Empty unless this node registers a trunk.
     pub(super) other_nodes: Vec<SocketAddr>,
+    /// The dial region of this node's site.
+    pub(super) site_plan: Option<&'static Plan>,
     pub(super) emergency: EmergencyDirectory,
-}
-
-/// What call control must know of emergency calls before it has looked a phone up.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct EmergencyDirectory {
-    pub(crate) numbers: Vec<String>,
-    pub(crate) awaiting_return: Vec<EmergencyCall>,
-    /// The trunk of this node's own settings.
-    pub(crate) own_trunk: Option<SocketAddr>,
 }
 
 /// What the log says about one trunk and this node.
@@ -72,25 +65,25 @@ impl Directory {
         let others = machine.nodes().iter().filter(|row| registers && row.id != node);
         let other_nodes = sip_addresses(others);
         let known = self.trunks.iter().map(|(trunk, listing)| (trunk, listing));
-        let numbers = machine.queue().emergency_numbers();
-        let own_trunk = machine.last_outbound_trunk(node).and_then(record::socket);
+        let emergency = self.emergency.renewed(machine, node);
         let is_same = machine_version == self.machine_version
-            && numbers == self.emergency.numbers
-            && own_trunk == self.emergency.own_trunk
-            && machine.awaiting_return().eq(&self.emergency.awaiting_return)
+            && emergency.is_none()
             && other_nodes == self.other_nodes
             && known.eq(trunks.iter().map(|(trunk, listing)| (*trunk, listing)));
         (!is_same).then(|| Self {
             machine_version,
             trunks: trunks.into_iter().map(|(trunk, listing)| (trunk.clone(), listing)).collect(),
             other_nodes,
-            emergency: EmergencyDirectory {
-                numbers: numbers.into_iter().map(str::to_owned).collect(),
-                awaiting_return: machine.awaiting_return().cloned().collect(),
-                own_trunk,
-            },
+            site_plan: site_plan(machine, node),
+            emergency: emergency.unwrap_or_else(|| self.emergency.clone()),
         })
     }
+}
+
+/// It changes only with the configuration, which renews the emergency directory too.
+fn site_plan(machine: &Machine, node: NodeId) -> Option<&'static Plan> {
+    let site = machine.nodes().get(&node)?.site;
+    Plan::of_region(&machine.queue().regions(<_>::default(), Some(site)).of_site?)
 }
 
 fn listing(machine: &Machine, node: NodeId, trunk: &Trunk) -> Listing {

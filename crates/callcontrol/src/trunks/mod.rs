@@ -29,7 +29,7 @@ use tandem_sip::{
 };
 
 pub use directory::Directory;
-use directory::{EmergencyDirectory, Listing, Role};
+use directory::{Listing, Role};
 pub use findings::{Check, Finding, Verdict};
 use names::Lookup;
 pub use names::{Family, Found, Query, Resolved};
@@ -48,7 +48,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(crate) struct Trunks {
     pub(crate) machine_version: u16,
-    pub(crate) emergency: EmergencyDirectory,
+    site_plan: Option<&'static tandem_numbers::Plan>,
+    pub(crate) emergency: crate::emergency::directory::EmergencyDirectory,
     other_nodes: Vec<SocketAddr>,
     lines: BTreeMap<Name, TrunkState>,
     /// Trunks as they were, until the carrier has answered the REGISTER that removes our Contact.
@@ -147,8 +148,8 @@ impl TrunkState {
 
 impl Core {
     pub(crate) fn directory_changed(&mut self, now: Now, directory: Directory) {
-        let Directory { machine_version, trunks, other_nodes, emergency } = directory;
-        self.trunks.emergency = emergency;
+        let Directory { machine_version, trunks, other_nodes, site_plan, emergency } = directory;
+        (self.trunks.site_plan, self.trunks.emergency) = (site_plan, emergency);
         (self.trunks.machine_version, self.trunks.other_nodes) = (machine_version, other_nodes);
         let mut known = std::mem::take(&mut self.trunks.lines);
         let registers = |name: &Name| {

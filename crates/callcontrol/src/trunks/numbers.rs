@@ -1,5 +1,6 @@
 //! How a trunk writes numbers.
 
+use tandem_numbers::{Plan, Reader};
 use tandem_routing::{
     name::Name,
     trunk::{DialledIn, NumberFormat},
@@ -7,35 +8,49 @@ use tandem_routing::{
 use tandem_sip::{
     identity::{self, Called, PhoneNumber},
     message::Request,
-    numbering::NumberPlan,
 };
 
-use crate::core::Core;
+use super::TrunkState;
+use crate::{core::Core, dialling::reader_in};
 
 /// Shorter numbers are extensions or service codes, and have no country.
 const GLOBAL_DIGITS_MIN: usize = 7;
 
 /// Reads the numbers in one trunk's INVITEs.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Dialect<'a> {
-    plan: &'a NumberPlan,
+#[derive(Debug, Clone)]
+pub(crate) struct Dialect {
+    reader: Reader,
     format: NumberFormat,
     dialled_in: DialledIn,
 }
 
 impl Core {
     /// The dialect of a configured trunk, or else that of the trunks in the node's settings.
-    pub(crate) fn dialect(&self, trunk: Option<&Name>) -> Dialect<'_> {
-        let trunk = trunk.and_then(|name| self.trunks.get(name)).map(|line| &line.trunk);
+    pub(crate) fn dialect(&self, trunk: Option<&Name>) -> Dialect {
+        let line = trunk.and_then(|name| self.trunks.get(name));
+        let trunk = line.map(|line| &line.trunk);
         Dialect {
-            plan: &self.settings.numbers,
+            reader: self.reader_of(line),
             format: trunk.map_or(NumberFormat::National, |trunk| trunk.numbers_in),
             dialled_in: trunk.map_or(DialledIn::RequestUri, |trunk| trunk.dialled_in),
         }
     }
+
+    /// Reads by the trunk's dial region, or else by the node's country, or else by its site's dial region.
+    fn reader_of(&self, line: Option<&TrunkState>) -> Reader {
+        let node = &self.settings.numbers;
+        let own = line.and_then(|line| Plan::of_region(line.trunk.dial_region.as_ref()?));
+        let plan = own.or(node.plan).or(self.trunks.site_plan);
+        plan.map_or_else(|| node.clone(), |plan| reader_in(node, plan))
+    }
+
+    /// A number as a trunk wants it.
+    pub(crate) fn written_for(&self, line: &TrunkState, number: &str) -> String {
+        written(number, line.trunk.numbers_out, &self.reader_of(Some(line)))
+    }
 }
 
-impl Dialect<'_> {
+impl Dialect {
     /// The headers that may hold the dialled number.
     pub(crate) fn called(&self, invite: &Request) -> Called {
         let called = identity::called(invite);
@@ -57,32 +72,25 @@ impl Dialect<'_> {
                     .unwrap_or_else(|| shown.clone())
             }
             NumberFormat::PlusE164 if !shown.is_global() => shown.clone(),
-            _ => self.plan.of_caller(shown),
+            _ => self.reader.of_caller(shown),
         }
     }
 
     pub(crate) fn spellings(&self, number: &PhoneNumber) -> Vec<String> {
-        self.plan.spellings(number)
+        self.reader.spellings(number)
     }
 }
 
-/// A number as a trunk wants it. What has no country stays as it is.
-pub(crate) fn written(number: &str, format: NumberFormat, plan: &NumberPlan) -> String {
-    let read = PhoneNumber::normalise(number.as_bytes()).map(|number| plan.of_caller(&number));
+/// What has no country stays as it is. So does an emergency or short number, which is never given one.
+fn written(number: &str, format: NumberFormat, reader: &Reader) -> String {
+    let read = PhoneNumber::normalise(number.as_bytes())
+        .filter(|number| number.is_global() || number.expose().len() >= GLOBAL_DIGITS_MIN);
+    let read = read.map(|number| reader.of_caller(&number));
     let Some(global) = read.filter(PhoneNumber::is_global) else { return number.to_owned() };
-    let digits = global.expose().trim_start_matches('+');
     match format {
         NumberFormat::PlusE164 => global.expose().to_owned(),
-        NumberFormat::E164 => digits.to_owned(),
-        NumberFormat::National => {
-            // Without a national prefix, some spellings would be read as a foreign or a short number.
-            let leads_back = |text: &String| {
-                PhoneNumber::normalise(text.as_bytes())
-                    .is_some_and(|it| plan.of_caller(&it) == global)
-            };
-            let dialled = plan.spellings(&global).into_iter().next().filter(leads_back);
-            dialled.unwrap_or_else(|| format!("{}{digits}", plan.international_prefix))
-        }
+        NumberFormat::E164 => global.expose().trim_start_matches('+').to_owned(),
+        NumberFormat::National => reader.dialled(&global),
     }
 }
 
@@ -90,14 +98,14 @@ pub(crate) fn written(number: &str, format: NumberFormat, plan: &NumberPlan) -> 
 mod tests {
     use super::*;
 
-    fn berlin() -> NumberPlan {
-        NumberPlan { country: Some("49".into()), ..NumberPlan::default() }
+    fn reader(region: &str) -> Reader {
+        Reader::of(Plan::of_region(region).unwrap())
     }
 
     // Goal: each format writes home and foreign numbers its own way, reads them back, and leaves extensions alone.
     #[test]
     fn numbers_are_written_and_read_back() {
-        let plan = berlin();
+        let plan = reader("DE");
         for (format, number, text) in [
             (NumberFormat::PlusE164, "+493012345678", "+493012345678"),
             (NumberFormat::E164, "+493012345678", "493012345678"),
@@ -108,7 +116,7 @@ mod tests {
             (NumberFormat::PlusE164, "100", "100"),
         ] {
             assert_eq!(written(number, format, &plan), text);
-            let dialect = Dialect { plan: &plan, format, dialled_in: DialledIn::To };
+            let dialect = Dialect { reader: plan.clone(), format, dialled_in: DialledIn::To };
             let read = dialect.of_caller(&PhoneNumber::normalise(text.as_bytes()).unwrap());
             assert_eq!(read.expose(), number, "{format:?}");
         }
@@ -118,11 +126,7 @@ mod tests {
     // Goal: without a national prefix, no national number is written so that it reads as a foreign or a short one.
     #[test]
     fn a_national_spelling_means_the_same_number() {
-        let rome = NumberPlan {
-            country: Some("39".into()),
-            national_prefix: String::new(),
-            ..NumberPlan::default()
-        };
+        let rome = reader("IT");
         for (number, text) in [
             ("+390612345678", "0612345678"),
             ("+390088123456789", "00390088123456789"),

@@ -16,7 +16,6 @@ use super::{
     TrunkState,
     findings::{self, Check, Finding},
     is_challenge,
-    numbers::written,
 };
 use crate::{
     core::{Core, Orphan},
@@ -223,9 +222,7 @@ impl Core {
         shown: Option<&str>,
     ) -> Option<Request> {
         let mut invite = self.own_request(line, Method::Invite)?;
-        let uri_of = |number| {
-            line.uri(Some(&written(number, line.trunk.numbers_out, &self.settings.numbers)))
-        };
+        let uri_of = |number| line.uri(Some(&self.written_for(line, number)));
         invite.uri = uri_of(number)?;
         invite.to = NameAddr::from_uri(invite.uri.clone());
         if let Some(shown) = line.trunk.shown_number.as_deref().or(shown).and_then(uri_of) {

@@ -27,16 +27,16 @@ use crate::{
     },
 };
 
-const LONDON: &str = B;
-const SPARE: &str = "203.0.113.3:5060";
+pub const LONDON: &str = B;
+pub const SPARE: &str = "203.0.113.3:5060";
 const FRANKFURT: &str = "203.0.113.4:5060";
 const HOME: &str = "203.0.113.5:5060";
-const SHOWN_IN_LONDON: &str = "+442079460999";
+pub const SHOWN_IN_LONDON: &str = "+442079460999";
 const SHOWN_AT_HOME: &str = "+441134960999";
 
 /// Ordinary calls leave by [`A`]. The shared phones `desk` and `lobby` stand in London, `flur` in Frankfurt, and `home` has a
 /// trunk of its own. All have a password, none is registered, and nobody is signed in.
-fn center() -> Play {
+pub fn center() -> Play {
     with_phones(Play::new(1))
 }
 
@@ -86,7 +86,7 @@ fn with_phones(mut play: Play) -> Play {
 }
 
 /// A phone dials. Within a second, this carrier has the INVITE.
-fn dial(play: &mut Play, phone: &str, number: &str, carrier: &str) -> Sent {
+pub fn dial(play: &mut Play, phone: &str, number: &str, carrier: &str) -> Sent {
     let began = play.world.now;
     play.world.dial(phone, number).unwrap();
     let invite = play.take("INVITE");
@@ -97,7 +97,7 @@ fn dial(play: &mut Play, phone: &str, number: &str, carrier: &str) -> Sent {
 }
 
 /// The phone and the carrier, which was told of this socket for its audio, hear each other.
-fn assert_audio(play: &Play, phone: &str, carrier: &str, told: SocketAddr) {
+pub fn assert_audio(play: &Play, phone: &str, carrier: &str, told: SocketAddr) {
     let near = &session(&play.world, phone).unwrap().spec;
     let mut sessions = play.world.relays.iter().flat_map(|relay| relay.sessions.values());
     let far = &sessions.find(|session| Relay::socket(session) == told).unwrap().spec;
@@ -109,7 +109,7 @@ fn assert_audio(play: &Play, phone: &str, carrier: &str, told: SocketAddr) {
     }
 }
 
-fn answer(play: &mut Play, phone: &str, invite: &Sent) {
+pub fn answer(play: &mut Play, phone: &str, invite: &Sent) {
     let carrier = invite.to.to_string();
     play.respond(invite, 200, &[], &sdp(&carrier));
     play.take("ACK");
@@ -117,7 +117,7 @@ fn answer(play: &mut Play, phone: &str, invite: &Sent) {
     assert_audio(play, phone, &carrier, invite.msg.sdp().unwrap().socket());
 }
 
-fn hang_up(play: &mut Play, phone: &str) {
+pub fn hang_up(play: &mut Play, phone: &str) {
     play.world.ua(phone).hang_up();
     let bye = play.take("BYE");
     play.respond(&bye, 200, &[], "");
@@ -125,7 +125,7 @@ fn hang_up(play: &mut Play, phone: &str) {
 }
 
 /// A whole call. Returns its INVITE.
-fn call_for_help(play: &mut Play, phone: &str, number: &str, carrier: &str) -> Sent {
+pub fn call_for_help(play: &mut Play, phone: &str, number: &str, carrier: &str) -> Sent {
     let invite = dial(play, phone, number, carrier);
     answer(play, phone, &invite);
     hang_up(play, phone);
@@ -140,7 +140,7 @@ fn report(play: &Play, kind: EmergencyKind) -> EmergencyCall {
     fitting[0].clone()
 }
 
-fn result(play: &Play, kind: EmergencyKind) -> Option<CallResult> {
+pub fn result(play: &Play, kind: EmergencyKind) -> Option<CallResult> {
     match report(play, kind).progress {
         Progress::Ended { result, .. } => Some(result),
         Progress::Dialled | Progress::Answered => None,
@@ -377,7 +377,7 @@ fn the_caller_gives_up() {
 }
 
 /// The rescuers call a number at a node, and talk with this phone.
-fn call_back(play: &mut Play, node: u64, number: &str, phone: &str) {
+pub fn call_back(play: &mut Play, node: u64, number: &str, phone: &str) {
     let from = [("From", "<sip:112@carrier.example>")];
     let mut call = play.call(LONDON, node, number, &from, &sdp(LONDON));
     let told = call.gets(play, 200).sdp().unwrap().socket();
@@ -414,9 +414,9 @@ fn the_return_call_reaches_the_same_phone() {
 #[test]
 fn any_node_takes_the_return_call() {
     for minutes_ago in [179, 181] {
-        let mut play = center();
-        call_for_help(&mut play, "desk", "112", LONDON);
-        let mut call = report(&play, EmergencyKind::Emergency);
+        let (mut earlier, mut play) = (center(), center());
+        call_for_help(&mut earlier, "desk", "112", LONDON);
+        let mut call = report(&earlier, EmergencyKind::Emergency);
         call.began = UtcMillis(call.began.0 - minutes_ago * 60_000);
         play.world.command(OutgoingCommand::NoteEmergency(Box::new(call)).into()).unwrap();
         play.world.crash_node(1, true);
@@ -467,7 +467,7 @@ fn a_stranger_cannot_call() {
             assert_eq!(play.world.see(who).call().status, Some(403), "{who} as {user}");
         }
     }
-    for number in ["110", "1120", "112112", "+44112", "+442079460123", NUMBER] {
+    for number in ["110", "1120", "112112", "+49112", "+442079460123", NUMBER] {
         play.world.dial("desk", number);
         play.run(200);
         assert_eq!(play.world.see("desk").call().status, Some(403), "{number}");

@@ -118,7 +118,7 @@ const DOORS: [Door; 16] = [
 fn center(door: Door, nodes_know_country: bool) -> Play {
     let mut play = Play::new(1);
     if nodes_know_country {
-        play.restart_with(|settings| settings.numbers.country = Some("44".into()));
+        play.restart_with(|settings| settings.numbers.plan = tandem_numbers::Plan::of_code("44"));
     }
     let returns_by = match door {
         Door::ReferToCarrier => "refer",

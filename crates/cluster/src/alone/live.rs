@@ -302,6 +302,7 @@ impl Machine {
         if self.supervisors().iter().all(|row| row.agent != agent) {
             self.queue.end_listening(agent, Listening::Supervising, events);
         }
+        self.end_pause_for_emergency(agent, events);
     }
 
     /// True for a node of the standby's site that has not been with the majority since.

@@ -506,10 +506,15 @@ fn can_be_merged(command: &Command) -> bool {
             | HistoryCommand::ReportRefused(_) => false,
         },
         Command::Outgoing(command) => match **command {
-            OutgoingCommand::Call { .. } | OutgoingCommand::WrongNumber(_) => true,
+            OutgoingCommand::Call { .. }
+            | OutgoingCommand::WrongNumber(_)
+            | OutgoingCommand::Running(_) => true,
             OutgoingCommand::Promise { .. }
             | OutgoingCommand::CancelPromise { .. }
-            | OutgoingCommand::NoteEmergency(_) => false,
+            | OutgoingCommand::NoteEmergency(_)
+            | OutgoingCommand::PutRanges(_)
+            | OutgoingCommand::CallerIsRegistered(_)
+            | OutgoingCommand::Register { .. } => false,
         },
         Command::ReserveLegIds { .. }
         | Command::ExpireDue

@@ -9,6 +9,7 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     settings::{CallCause, OutsideCallRequest},
     time::Millis,
+    versions::NUMBER_PLANS_SINCE,
     versions::{OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
 
@@ -216,6 +217,16 @@ impl Machine {
     ) -> Result<(), Refusal> {
         let call = self.call(id)?;
         let third = self.third_of(id);
+        let would_wait = matches!(
+            ask,
+            AgentRequest::Hold
+                | AgentRequest::Transfer(_)
+                | AgentRequest::Consult(_)
+                | AgentRequest::Collect(_)
+        );
+        if would_wait && self.has_rescuers_as_caller(id) {
+            return Err(Refusal::RescuersAreThere);
+        }
         match (ask, third) {
             (AgentRequest::Record, _) => self.record_on_request(id)?,
             (AgentRequest::PauseRecording, _) => self.begin_pause(id),
@@ -301,7 +312,15 @@ impl Machine {
     /// Looks a target up, for a call without a third party.
     fn find(&self, call: &Call, target: &Target) -> Result<Callee, Refusal> {
         self.check_plain_talk(call.contact)?;
+        if self.has_rescuers_as_caller(call.contact) {
+            return Err(Refusal::RescuersAreThere);
+        }
         self.look_up_for(call, target)
+    }
+
+    /// True when rescuers have taken the place of a caller who has left.
+    fn has_rescuers_as_caller(&self, id: ContactId) -> bool {
+        self.callers_leg(id).is_some_and(|leg| self.consulted_emergencies().contains(&leg.id))
     }
 
     /// Checks that a caller has their agent and nobody else.
@@ -324,7 +343,10 @@ impl Machine {
     }
 
     /// An agent who serves another tenant's queue dials their colleagues at `home`. The API names that tenant's agents.
-    pub(crate) fn look_up(
+    ///
+    /// # Errors
+    /// The target is nothing that can be called.
+    pub fn look_up(
         &self,
         [tenant, home]: [TenantId; 2],
         target: &Target,
@@ -344,8 +366,12 @@ impl Machine {
                 return queue(name)
                     .ok_or(Refusal::Queue(QueueRejection::QueueMustExist(name.clone())));
             }
+            Target::Emergency(rescuers) => return Ok(Callee::Emergency(rescuers.clone())),
             Target::Dialled { text, number } => (text.expose(), number),
         };
+        let may_be_short = self.header().machine_version >= NUMBER_PLANS_SINCE
+            && !number.is_withheld()
+            && number.expose().bytes().all(|digit| digit.is_ascii_digit());
         let name: Option<Name> = text.parse().ok();
         let own_number =
             |name: &Name| {
@@ -360,7 +386,9 @@ impl Machine {
             .or_else(|| number.expose().parse().ok().as_ref().and_then(own_number))
             .or_else(|| name.as_ref().and_then(|name| agent(home, name)))
             .or_else(|| name.as_ref().and_then(queue))
-            .or_else(|| number.is_dialable().then(|| Callee::Outside(number.clone())))
+            .or_else(|| {
+                (number.is_dialable() || may_be_short).then(|| Callee::Outside(number.clone()))
+            })
             .ok_or(Refusal::UnknownTarget)
     }
 
@@ -412,6 +440,11 @@ impl Machine {
             }
             Callee::Agent(colleague) => self.call_colleague(call, colleague, purpose, events)?,
             Callee::Outside(number) => self.call_outside(call, number)?,
+            Callee::Emergency(target) => {
+                let site =
+                    self.queue.agents().get(&call.agent).ok_or(Refusal::NoConversation)?.site;
+                self.call_rescuers((call.contact, call.tenant), (call.owner, site), &target)?
+            }
         };
         let ring = self.legs().get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
         Ok(Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) })

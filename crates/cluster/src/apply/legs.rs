@@ -334,6 +334,8 @@ impl Machine {
     pub(crate) fn remove_leg(&mut self, id: LegId) {
         let contact = self.legs().get(&id).map(|leg| leg.contact);
         let Some((contact, tenant)) = contact.zip(self.delete_leg(id)) else { return };
+        self.forget_consulted_emergency(id);
+        self.forget_registered_caller(id);
         if let Some((agent, lasted)) = self.release_outside_leg((tenant, id)) {
             self.keep_for_merge(&Past::Minutes { tenant, agent, day: self.today(), lasted });
             self.note_ended_outside_call(contact, id);

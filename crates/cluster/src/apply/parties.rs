@@ -89,6 +89,18 @@ impl Machine {
         let Some(conversation) = self.conversations().get(&id) else { return false };
         let third = match conversation.stage {
             Stage::Third(third) if leg.role != LegRole::Caller => third,
+            // The caller may have collapsed, so the agent goes on with the rescuers.
+            Stage::Third(ThirdParty {
+                party: Party::Answered(rescuers),
+                second_call: None,
+                ..
+            }) if self.consulted_emergencies().contains(&rescuers)
+                && self.agents_leg(id).is_some() =>
+            {
+                self.update_leg(rescuers, |row| row.role = LegRole::Caller);
+                self.set_stage(id, Stage::Talking);
+                return true;
+            }
             Stage::Returning(Return { step, .. }) => {
                 return self.left_during_return(leg, how, step, events);
             }

@@ -24,7 +24,7 @@ use crate::{
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
     node::Duty,
-    outgoing::OutgoingCommand,
+    outgoing::{OutgoingCommand, registers::RegisterCommand},
     prompt::PromptCommand,
     recording::{RecordingCommand, Stretch},
     schedule::{Phase, ScheduleCommand},
@@ -144,6 +144,24 @@ fn contact_of(command: &Command) -> Option<ContactId> {
 }
 
 impl Machine {
+    fn subject_of_register(&self, tenant: TenantId, command: &RegisterCommand) -> Subject {
+        let (list, fields) = match command {
+            RegisterCommand::Begin { list, date } => {
+                (list.to_string(), ("register_date_utc_ms", Value::Whole(date.0)))
+            }
+            RegisterCommand::Remove { list } => (list.to_string(), ("register", text("removed"))),
+            RegisterCommand::Append { id, .. } | RegisterCommand::Finish { id, .. } => {
+                let row = self.registers().get(&(tenant, *id));
+                let numbers = Value::Whole(row.map_or(0, |row| row.numbers));
+                (
+                    row.map(|row| row.list.to_string()).unwrap_or_default(),
+                    ("register_numbers", numbers),
+                )
+            }
+        };
+        named("list", list, [fields])
+    }
+
     /// Whose things a command is about, and which.
     pub(super) fn subjects(&self, command: &Command) -> (TenantId, Vec<Subject>) {
         let secret = |kind, name: &Name, key| named(kind, name, [(key, text("set"))]);
@@ -200,6 +218,7 @@ impl Machine {
                             Target::Queue(queue) => ("to_queue", text(queue)),
                             // The number may be a caller's.
                             Target::Dialled { .. } => ("to", text("a dialled number")),
+                            Target::Emergency(_) => ("to", text("an emergency number")),
                         })
                     }
                     AgentRequest::Collect(flow) => Some(("flow", text(flow))),
@@ -228,7 +247,14 @@ impl Machine {
                 OutgoingCommand::CancelPromise { tenant, id, .. } => {
                     (*tenant, named("promise", id.0, []))
                 }
-                OutgoingCommand::WrongNumber(_) | OutgoingCommand::NoteEmergency(_) => {
+                OutgoingCommand::Register { tenant, command } => {
+                    (*tenant, self.subject_of_register(*tenant, command))
+                }
+                OutgoingCommand::WrongNumber(_)
+                | OutgoingCommand::NoteEmergency(_)
+                | OutgoingCommand::PutRanges(_)
+                | OutgoingCommand::CallerIsRegistered(_)
+                | OutgoingCommand::Running(_) => {
                     return (TenantId::CLUSTER, Vec::new());
                 }
             },

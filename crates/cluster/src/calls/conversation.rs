@@ -209,6 +209,8 @@ pub enum Target {
         /// The same as a phone number in international form; withheld if it is none.
         number: CallerNumber,
     },
+    /// Only during a call. An agent's own call for help does not pass the log.
+    Emergency(Box<super::emergency_target::EmergencyTarget>),
 }
 
 /// A request from an agent's phone.
@@ -279,7 +281,7 @@ pub enum Refusal {
     CarrierTransfers,
     #[error(
         "this caller is still waiting, and can be transferred only to an outside number, before the call is answered, \
-         and if their trunk's returns_by is redirect or both, and the tenant has no limits for outside calls; see \"Trunks\" in the manual"
+         and if their trunk's returns_by is redirect or both, and the tenant has no limits for outside calls and no register; see \"Trunks\" in the manual"
     )]
     NoRedirect,
     #[error(
@@ -336,4 +338,6 @@ pub enum Refusal {
     NoNumberToShow(Name),
     #[error("a callback can be promised only for a time in the next 90 days; check the date")]
     TimeIsOutOfReach,
+    #[error("the agent talks with rescuers, who cannot be put on hold or passed on")]
+    RescuersAreThere,
 }

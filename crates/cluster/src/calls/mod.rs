@@ -6,6 +6,7 @@
 pub mod binding;
 pub mod conversation;
 mod conversation_rows;
+pub mod emergency_target;
 pub mod leg;
 mod leg_rows;
 pub(crate) mod outside;

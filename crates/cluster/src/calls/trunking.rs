@@ -157,7 +157,8 @@ impl Machine {
         let Some(row) = self.trunk_legs.get(&fact.leg).cloned() else {
             return Err(Rejection::LegPhaseMustFit { leg: fact.leg });
         };
-        let has_room = self.queue.trunk_named(trunk).is_some_and(|trunk| self.has_room(trunk));
+        let has_room = self.queue.trunk_named(trunk).is_some_and(|trunk| self.has_room(trunk))
+            || self.consulted_emergencies().contains(&fact.leg);
         // A test call is there to try its one trunk, so no other has room for it.
         if row.trunk != *trunk && (!has_room || row.tenant == TenantId::TESTS) {
             return Err(Rejection::TrunkMustHaveRoom(trunk.clone()));

@@ -102,6 +102,19 @@ impl Machine {
         }
     }
 
+    /// Stops a drill whose fault stands or is about to begin (G2). Its runner does not start a step beside such a call.
+    pub(crate) fn spare_emergency_calls(&mut self, events: &mut Vec<Event>) {
+        let could_harm = |(drill, turn): &(&Drill, &Turn)| {
+            drill.stopped_by.is_none()
+                && (Phase::Baseline..=Phase::Hold).contains(&turn.phase)
+                && drill.step().is_some_and(|step| step.kind != super::Kind::Restore)
+        };
+        if let Some(id) = self.running_drill().filter(could_harm).map(|(drill, _)| drill.id) {
+            self.drills.update(&id, |row| row.stopped_by = Some(super::EMERGENCY_CALL.to_owned()));
+            self.reopen_drained_site(events);
+        }
+    }
+
     pub(super) fn begin_drill(
         &mut self,
         name: &Name,

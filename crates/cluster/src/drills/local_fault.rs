@@ -97,6 +97,15 @@ impl LocalFault {
         }
     }
 
+    /// This node has an emergency call, of which the log may not know. True when that keeps it from a fault (G2).
+    pub fn spare_emergency_call(&mut self) -> bool {
+        let has_fault = matches!(self.stage, Stage::Due(..) | Stage::Begun(_));
+        if has_fault {
+            self.call_off();
+        }
+        has_fault
+    }
+
     /// Ends the present fault without the log, which a node that is cut off cannot read.
     pub fn call_off(&mut self) {
         self.stage = match self.stage {

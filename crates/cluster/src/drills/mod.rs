@@ -50,6 +50,9 @@ pub struct StepId {
     pub step: u8,
 }
 
+/// What a report names as having stopped a drill.
+pub const EMERGENCY_CALL: &str = "an emergency call";
+
 /// A drill that runs or has run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Drill {

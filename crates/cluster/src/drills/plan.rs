@@ -67,6 +67,12 @@ impl Kind {
         }
     }
 
+    /// True when it stops a node or a relay. A phone that knows no other node cannot call for help meanwhile.
+    #[must_use]
+    pub const fn stops_processes(self) -> bool {
+        matches!(self, Self::NodeCrash | Self::NodeFreeze | Self::RelayCrash | Self::SiteLoss)
+    }
+
     /// True when it concerns one node of its site, and not all.
     #[must_use]
     pub const fn is_of_one_node(self) -> bool {

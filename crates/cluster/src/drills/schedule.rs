@@ -105,6 +105,12 @@ impl Machine {
         Ok(reply)
     }
 
+    /// True for a drill that a schedule has begun, and that nobody may be watching.
+    #[must_use]
+    pub fn is_scheduled(&self, drill: DrillId) -> bool {
+        self.drill_schedules.iter().any(|row| row.last.is_some_and(|(id, _)| id == drill))
+    }
+
     /// A scheduled drill that was refused is tried again in an hour, and not only in the next period.
     pub(super) fn retry_scheduled_drill(&mut self, refused: DrillId) {
         let is_its = |row: &&DrillSchedule| row.last.is_some_and(|(id, _)| id == refused);

@@ -78,6 +78,11 @@ impl Machine {
         if self.is_internal(contact) {
             return Err(Rejection::Queue(QueueRejection::ContactMustBeACall(contact)));
         }
+        if let Some(list) = self.register_of_caller(contact).filter(|_| to.is_none()) {
+            return Err(Rejection::Conversation(Refusal::Banned(
+                tandem_routing::settings::Ban::DoNotCall(list.clone()),
+            )));
+        }
         if let Some(row) = self.queue.contacts().get(&contact) {
             let number = to.as_ref().unwrap_or(&row.caller);
             // The queue itself refuses what is no number.

@@ -8,6 +8,7 @@ use std::{collections::BTreeMap, net::SocketAddr};
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     name::{CallerNumber, Name},
+    number_class::NumberRanges,
     settings::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits},
     table::{Row, Table},
     time::{ClusterTime, Millis},
@@ -51,6 +52,32 @@ pub(crate) struct OutgoingCall {
     pub(crate) near: Option<Owner>,
 }
 
+/// By which node and trunk a call leaves.
+pub(super) struct Way {
+    /// `None` for the trunk of the node's own settings.
+    trunk: Option<Name>,
+    target: PhoneTarget,
+}
+
+impl Way {
+    /// The owner finds the address of a configured trunk, and logs it with each INVITE.
+    pub(super) fn by_trunk(edge: Owner, trunk: Name, number: &str) -> Self {
+        let (contact_uri, source) = (format!("tel:{number}"), String::new());
+        Self {
+            trunk: Some(trunk),
+            target: PhoneTarget { contact_uri, transport: Transport::Udp, source, edge },
+        }
+    }
+
+    pub(super) const fn owner(&self) -> Owner {
+        self.target.edge
+    }
+}
+
+/// The one row with the ranges by which the rules tell the classes of numbers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ranges(pub NumberRanges);
+
 /// The leg of such a call, as the limits see it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutsideLeg {
@@ -77,6 +104,7 @@ pub struct Usage {
 }
 
 rows! {
+    Ranges by (): |_row| (TenantId::CLUSTER, ()), |()| [0_u8; 0];
     OutsideLeg by (TenantId, LegId): |row| (row.tenant, (row.tenant, row.leg)), |(_, leg)| leg.ordinal.0.to_be_bytes();
     Usage by (TenantId, Option<AgentId>):
         |row| (row.tenant, (row.tenant, row.agent)),
@@ -102,6 +130,18 @@ impl Machine {
         &self.usages
     }
 
+    #[must_use]
+    pub fn number_ranges(&self) -> &NumberRanges {
+        self.ranges.get(&()).map_or(NumberRanges::first(), |row| &row.0)
+    }
+
+    /// A leader of an earlier release must not bring older ranges back.
+    pub(super) fn put_ranges(&mut self, ranges: &NumberRanges) {
+        if ranges.release > self.number_ranges().release {
+            self.ranges.insert(Ranges(ranges.clone()));
+        }
+    }
+
     /// Checks the rules for a number.
     ///
     /// # Errors
@@ -111,11 +151,12 @@ impl Machine {
         exit: OutsideCallRequest,
         number: &CallerNumber,
     ) -> Result<Grant, Refusal> {
-        if !number.is_dialable() {
+        let verdict = self.queue.judge_exit(exit, number, self.number_ranges());
+        if !number.is_dialable() && !matches!(verdict, Ok(Grant::Short { .. })) {
             return Err(Refusal::UnknownTarget);
         }
         let queue = exit.queue.and_then(|id| self.queue.queues().get(&id));
-        self.queue.judge_exit(exit, number).map_err(|ban| match (ban, exit.cause, queue) {
+        verdict.map_err(|ban| match (ban, exit.cause, queue) {
             (Ban::NotGranted(_) | Ban::NoCountry, CallCause::Transfer, Some(queue)) => {
                 Refusal::NumberIsNotAllowed(queue.name.clone())
             }
@@ -168,10 +209,11 @@ impl Machine {
         [None].into_iter().chain(own.map(Some))
     }
 
-    /// A call that the carrier makes for us could not be counted.
+    /// A call that the carrier makes for us could be neither counted nor looked up in a register.
     pub(crate) fn has_outside_limits(&self, exit: OutsideCallRequest) -> bool {
         self.payers(exit)
             .any(|agent| self.queue.outside_limits(exit.tenant, agent) != OutsideLimits::default())
+            || !self.registers_in_force(exit.tenant).is_empty()
     }
 
     /// Checks rules and limits, and reports a limit that refuses the call.
@@ -226,28 +268,47 @@ impl Machine {
             call.shown = carrier.number.clone();
         }
         let number = call.number.expose();
-        // The owner finds the address of a configured trunk, and logs it with each INVITE.
         let configured = |among| {
             let (owner, trunk) = self.pick_trunk(call.near, call.site, among, only)?;
-            Some((owner, Some(trunk), format!("tel:{number}"), String::new()))
+            Some(Way::by_trunk(owner, trunk, number))
         };
-        let of_a_file = || {
-            only.is_none().then_some(())?;
-            let (owner, at) = self.nearest_outbound_trunk(call.near, call.site)?;
-            Some((owner, None, format!("sip:{number}@{at}"), at.to_string()))
-        };
-        let (owner, trunk, contact_uri, source) =
+        let of_a_file =
+            || if only.is_some() { None } else { self.way_of_a_file(call.near, call.site, number) };
+        let way =
             configured(Among::Working).or_else(of_a_file).or_else(|| configured(Among::All))?;
-        let target = PhoneTarget { contact_uri, transport: Transport::Udp, source, edge: owner };
-        let caller = CallerNumber::new(call.shown.as_str());
-        let invitation =
-            Invitation { target, agent: call.agent, caller, called: call.shown, by: owner };
+        let parties = (call.agent, CallerNumber::new(call.shown.as_str()), call.shown);
+        Some(self.insert_outside_leg(way, (call.contact, call.exit.tenant), call.role, parties))
+    }
+
+    pub(super) fn way_of_a_file(
+        &self,
+        near: Option<Owner>,
+        site: SiteId,
+        number: &str,
+    ) -> Option<Way> {
+        let (edge, at) = self.nearest_outbound_trunk(near, site)?;
+        let (contact_uri, source) = (format!("sip:{number}@{at}"), at.to_string());
+        Some(Way {
+            trunk: None,
+            target: PhoneTarget { contact_uri, transport: Transport::Udp, source, edge },
+        })
+    }
+
+    pub(super) fn insert_outside_leg(
+        &mut self,
+        way: Way,
+        (contact, tenant): (ContactId, TenantId),
+        role: LegRole,
+        (agent, caller, called): (Name, CallerNumber, Name),
+    ) -> LegId {
+        let owner = way.owner();
+        let invitation = Invitation { target: way.target, agent, caller, called, by: owner };
         let id = LegId { group: self.group, ordinal: self.queue.reserve_ordinals(1) };
         self.insert_leg(Leg {
             id,
-            tenant: call.exit.tenant,
-            contact: call.contact,
-            role: call.role,
+            tenant,
+            contact,
+            role,
             owner,
             epoch: LegEpoch(1),
             control: Control::Held,
@@ -255,10 +316,10 @@ impl Machine {
             invitation: Some(Box::new(invitation)),
             records: Records::default(),
         });
-        if let Some(trunk) = trunk {
-            self.put_trunk_leg(TrunkLeg { leg: id, tenant: call.exit.tenant, trunk, invite: None });
+        if let Some(trunk) = way.trunk {
+            self.put_trunk_leg(TrunkLeg { leg: id, tenant, trunk, invite: None });
         }
-        Some(id)
+        id
     }
 
     fn nearest_outbound_trunk(

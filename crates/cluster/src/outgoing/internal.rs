@@ -3,7 +3,12 @@
 //! Only a contact's agent can hold and transfer. So when the other one asks for that, the two change sides first.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{Listening, command::Event, table::Table};
+use tandem_routing::{
+    Listening,
+    command::Event,
+    entity::{Agent, WorkState},
+    table::Table,
+};
 
 use crate::{
     calls::{
@@ -121,6 +126,27 @@ impl Machine {
     pub(crate) fn is_internal(&self, contact: crate::ids::ContactId) -> bool {
         !self.internal_legs.is_empty()
             && self.callers_leg(contact).is_some_and(|leg| self.internal_legs.contains(&leg.id))
+    }
+
+    /// The agent at whose phone a leg ends.
+    #[must_use]
+    pub fn agent_of_leg(&self, id: LegId) -> Option<AgentId> {
+        match self.legs().get(&id)?.role {
+            LegRole::Agent { agent, .. }
+            | LegRole::SecondCall { agent }
+            | LegRole::Supervisor { agent } => Some(agent),
+            LegRole::Caller | LegRole::Outside => self.internal_legs.get(&id).map(|row| row.agent),
+        }
+    }
+
+    /// The tenant for whom an agent calls: that of their caller, or else their own.
+    #[must_use]
+    pub fn tenant_of_work(&self, agent: &Agent) -> TenantId {
+        let contact = match agent.work {
+            WorkState::Busy(contact) => self.queue.contacts().get(&contact),
+            _ => None,
+        };
+        contact.map_or(agent.tenant, |contact| contact.tenant)
     }
 
     pub(crate) fn internal_legs(&self) -> &Table<InternalLeg> {

@@ -2,36 +2,42 @@
 //!
 //! `placing` has agents' own calls, and `internal` what differs when both ends are agents. `exit` is the one way to an
 //! outside number, with its rules and limits. `promises` has callbacks for a chosen time, and `counting` the figures.
+//! `registers` has the large do-not-call lists. `emergency` lists the emergency calls, `running` has those that go on, and
+//! `consulted` those that an agent makes for a caller.
 
 pub(crate) mod callbacks;
+pub mod consulted;
 mod counting;
 pub mod emergency;
 mod exit;
 mod internal;
 mod placing;
 mod promises;
+pub mod registers;
+pub mod running;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     command::Event,
     entity::contact_bytes,
     name::{CallerNumber, Name},
+    number_class::NumberRanges,
     time::UtcMillis,
 };
 
-use self::emergency::EmergencyCall;
 pub(crate) use self::exit::OutgoingCall;
 pub use self::{
     counting::{OutgoingInterval, OutgoingSums},
-    exit::{OutsideLeg, Usage},
+    exit::{OutsideLeg, Ranges, Usage},
     internal::InternalLeg,
     placing::{Callee, Placing},
     promises::{Promise, PromiseStep},
 };
+use self::{emergency::EmergencyCall, registers::RegisterCommand, running::RunningCommand};
 pub use crate::calls::outside::{CallResult, Limit};
 use crate::{
     calls::{conversation::Target, leg::Owner},
-    command::{LegFact, Outcome},
+    command::{LegFact, Outcome, Reply},
     ids::{ContactId, Ordinal, TenantId},
     machine::Machine,
     rows::rows,
@@ -41,7 +47,12 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OutgoingCommand {
     /// Rings an agent's phone, and calls the target when they have answered. Without a queue, it is for their usual one.
-    Call { tenant: TenantId, agent: Name, queue: Option<Name>, target: Target },
+    Call {
+        tenant: TenantId,
+        agent: Name,
+        queue: Option<Name>,
+        target: Target,
+    },
     /// The carrier says that the number of a placed call does not exist. The leg is over.
     WrongNumber(LegFact<()>),
     /// Promises a callback for a time. It needs an agent or a queue.
@@ -53,9 +64,22 @@ pub enum OutgoingCommand {
         due: UtcMillis,
     },
     /// With an agent, only a promise of their own is cancelled.
-    CancelPromise { tenant: TenantId, agent: Option<Name>, id: Ordinal },
+    CancelPromise {
+        tenant: TenantId,
+        agent: Option<Name>,
+        id: Ordinal,
+    },
     /// A node tells how far an emergency call has come, which it makes without the log.
     NoteEmergency(Box<EmergencyCall>),
+    /// The leader's release has newer ranges than the log.
+    PutRanges(NumberRanges),
+    Register {
+        tenant: TenantId,
+        command: RegisterCommand,
+    },
+    Running(RunningCommand),
+    /// The register of this list has the number of the leg's caller.
+    CallerIsRegistered(LegFact<Name>),
 }
 
 /// What makes a live contact an outgoing one.
@@ -130,7 +154,21 @@ impl Machine {
             OutgoingCommand::CancelPromise { tenant, agent, id } => {
                 self.cancel_promise(*tenant, agent.as_ref(), *id)
             }
-            OutgoingCommand::NoteEmergency(call) => self.note_emergency(call),
+            OutgoingCommand::NoteEmergency(call) => {
+                self.note_emergency(call);
+                Ok(Reply::Done)
+            }
+            OutgoingCommand::PutRanges(ranges) => {
+                self.put_ranges(ranges);
+                Ok(Reply::Done)
+            }
+            OutgoingCommand::Register { tenant, command } => {
+                self.register_command(*tenant, command)
+            }
+            OutgoingCommand::CallerIsRegistered(fact) => {
+                self.note_registered_caller(proposer, fact)
+            }
+            OutgoingCommand::Running(command) => self.running_command(proposer, command, events),
         }
     }
 }

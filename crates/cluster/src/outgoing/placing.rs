@@ -10,6 +10,7 @@ use tandem_routing::{
 
 use super::{About, CallKind, CallResult, InternalLeg, Outgoing, OutgoingCall};
 use crate::{
+    calls::emergency_target::EmergencyTarget,
     calls::{
         conversation::{Refusal, SecondCall, Target},
         leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
@@ -27,6 +28,7 @@ pub enum Callee {
     Agent(AgentId),
     Queue(Destination),
     Outside(CallerNumber),
+    Emergency(Box<EmergencyTarget>),
 }
 
 /// What an agent's call would be.
@@ -58,6 +60,7 @@ impl Machine {
         let any =
             || own.or_else(|| self.queue.queues().iter().find(|row| row.tenant == agent.tenant));
         let (queue, caller) = match &callee {
+            Callee::Emergency(_) => return Err(Refusal::NoConversation),
             Callee::Outside(number) => (own, number.clone()),
             Callee::Agent(id) => (
                 any(),
@@ -81,10 +84,11 @@ impl Machine {
             Callee::Outside(number) => {
                 self.check_exit(exit, number)?;
                 self.queue
-                    .shown_number(queue)
+                    .shown_number_of(agent, agent.tenant)
+                    .or_else(|| self.queue.shown_number(queue))
                     .ok_or_else(|| Refusal::NoNumberToShow(queue.name.clone()))?
             }
-            Callee::Agent(_) | Callee::Queue(_) => queue.name.clone(),
+            Callee::Agent(_) | Callee::Queue(_) | Callee::Emergency(_) => queue.name.clone(),
         };
         Ok(Placing { callee, exit, queue: queue.id, parties: Parties { caller, called } })
     }
@@ -126,7 +130,7 @@ impl Machine {
             Callee::Outside(_) if !self.can_call_out() => return Err(Refusal::NoTrunk),
             Callee::Outside(number) => _ = self.admit_exit(placing.exit, number)?,
             Callee::Agent(colleague) => _ = self.colleague_to_ring(id, *colleague)?,
-            Callee::Queue(_) => {}
+            Callee::Queue(_) | Callee::Emergency(_) => {}
         }
         Ok(placing)
     }
@@ -285,6 +289,7 @@ impl Machine {
                 self.put_internal_leg(InternalLeg { leg, tenant, agent: colleague });
                 self.queue.pause_as_caller(colleague, events);
             }
+            Callee::Emergency(_) => return Err(Refusal::NoConversation),
             Callee::Queue(to) => {
                 self.queue.wait_as_caller(id, &to, events).map_err(Refusal::Queue)?;
                 self.update_leg(leg, |row| row.role = LegRole::Caller);

@@ -111,9 +111,9 @@ impl Machine {
         if !self.is_open_at(queue, due) {
             return Err(Refusal::Queue(QueueRejection::QueueMustBeOpen(queue.name.clone())));
         }
-        let shown = self
-            .queue
-            .shown_number(queue)
+        let shown = agent
+            .and_then(|agent| self.queue.shown_number_of(self.queue.agents().get(&agent)?, tenant))
+            .or_else(|| self.queue.shown_number(queue))
             .ok_or_else(|| Refusal::NoNumberToShow(queue.name.clone()))?;
         Ok(Promise {
             due,

@@ -203,6 +203,9 @@ impl Machine {
                 announcing.filter(|tenant| !self.has_tenant(*tenant)).collect();
             gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
             self.forget_usages(|machine, row| !machine.has_tenant(row.tenant));
+            let loading = self.registers().iter().map(|row| row.tenant);
+            let gone: Vec<TenantId> = loading.filter(|tenant| !self.has_tenant(*tenant)).collect();
+            self.forget_registers(|row| gone.contains(&row.tenant));
         }
     }
 

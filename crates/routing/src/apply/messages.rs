@@ -2,8 +2,10 @@
 //! meanwhile.
 
 use crate::{
-    command::{Event, Rejection, Reply},
-    entity::{Agent, Channel, Contact, ContactState, EndReason, NotReadyReason, WorkState},
+    command::{Event, OfferEnd, Rejection, Reply},
+    entity::{
+        Agent, Channel, Contact, ContactState, EndReason, NotReadyReason, WorkItem, WorkState,
+    },
     ids::{AgentId, ContactId, OfferNumber},
     state::State,
     time::Millis,
@@ -18,6 +20,7 @@ pub enum Listening {
     InternalCall,
     /// Their caller is at a site that is out of reach, and their phone has yet to be hung up.
     LostCall,
+    Emergency,
 }
 
 impl Listening {
@@ -27,6 +30,7 @@ impl Listening {
             Self::Supervising => "supervising",
             Self::InternalCall => "internal-call",
             Self::LostCall => "lost-call",
+            Self::Emergency => "emergency-call",
         };
         NotReadyReason::Code(code.parse().expect("a valid name"))
     }
@@ -106,6 +110,28 @@ impl State {
             });
             events.push(Event::AgentChanged(id));
         }
+    }
+
+    /// Keeps contacts from an agent who talks with rescuers, also one whose phone has just been offered a call.
+    pub fn pause_for_emergency(&mut self, id: AgentId, length: Millis, events: &mut Vec<Event>) {
+        let was_offered = match self.agents.get(&id).map(|row| &row.work) {
+            Some(WorkState::Paused { why, .. }) if *why == Listening::Emergency.reason() => return,
+            Some(&WorkState::Offered(offer)) if self.is_of_the_line(offer) => {
+                self.end_offer(offer, OfferEnd::Withdrawn, events).is_some()
+            }
+            _ => false,
+        };
+        self.pause_to_listen(id, Listening::Emergency, length, events);
+        if was_offered {
+            self.add_work(WorkItem::Rematch);
+            self.run_work(events);
+        }
+    }
+
+    /// True for an offer of a contact that waits, and that another agent can get.
+    fn is_of_the_line(&self, offer: OfferNumber) -> bool {
+        let contact = self.offers.get(&offer).and_then(|row| self.contacts.get(&row.contact));
+        contact.is_some_and(|row| matches!(row.state, ContactState::Offered { .. }))
     }
 
     /// Ends that pause.

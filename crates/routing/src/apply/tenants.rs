@@ -161,6 +161,12 @@ impl State {
         first.is_some_and(|row| row.tenant == tenant && row.list == *list)
     }
 
+    /// True when somebody is in any list of this tenant.
+    #[must_use]
+    pub fn has_any_list(&self, tenant: TenantId) -> bool {
+        self.listed.iter().any(|row| row.tenant == tenant)
+    }
+
     /// True when a caller is in a list.
     #[must_use]
     pub fn is_listed(&self, tenant: TenantId, list: &Name, caller: &CallerNumber) -> bool {

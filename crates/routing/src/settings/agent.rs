@@ -5,7 +5,7 @@ use super::{
     Shape::{List, Map, Name, OneOf, Record, Text, Whole, Written},
     Syntax,
     emergency::EMERGENCY_TRUNK_NAMES,
-    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES, SHORT},
     trunk::POLICIES,
 };
 use crate::{
@@ -14,7 +14,10 @@ use crate::{
         QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, TENANTS_MAX,
         TIER_LEVEL_MAX, TIER_POSITION_MAX,
     },
-    versions::{ENCRYPTION_SINCE, EXTRAS_SINCE, OUTGOING_SINCE, RECORDING_SINCE, TELEPHONY_SINCE},
+    versions::{
+        ENCRYPTION_SINCE, EXTRAS_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, RECORDING_SINCE,
+        TELEPHONY_SINCE,
+    },
 };
 
 const QUEUE: Shape = Name(Some(Kind::Queue));
@@ -97,6 +100,11 @@ settings! { AGENT:
     /// The number that those calls show. The carrier must know the address by it. A return call to it rings the phone.
     EMERGENCY_SHOWN_NUMBER = Setting::new("emergency_shown_number", Written(Syntax::Number))
         .unset_means("the site's").option("emergency-shown-number").since(OUTGOING_SINCE);
+    /// The short numbers that the agent may call, as `116123`. They go to the carrier as they are dialled.
+    SHORT_NUMBERS = Setting::new("short_numbers", SHORT).option("short-number").since(NUMBER_PLANS_SINCE);
+    /// The number that the agent's calls show, such as their direct one. It must be one of the tenant's.
+    SHOWN_NUMBER = Setting::new("shown_number", Name(None))
+        .unset_means("that of the call's queue").option("shown-number").since(NUMBER_PLANS_SINCE);
 }
 
 settings! { TIER_FIELDS:

@@ -5,18 +5,29 @@ use super::{
     Shape::{Hours, List, Map, Millis, Name, OneOf, Text, Whole, Written},
     Syntax,
     emergency::EMERGENCY_TRUNK_NAMES,
-    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES, SHORT},
     queue::HOUR_MS,
 };
 use crate::{
     limits::SITE_WEIGHT_MAX,
     versions::{
-        ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, OUTGOING_SINCE, REACH_SINCE,
-        RECORDING_SINCE, TELEPHONY_SINCE,
+        ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
+        REACH_SINCE, RECORDING_SINCE, TELEPHONY_SINCE,
     },
 };
 
 const COUNT: Shape = Whole(0, u32::MAX as u64);
+const SERVICE: Shape = OneOf(&[
+    "general",
+    "police",
+    "fire",
+    "ambulance",
+    "marine",
+    "mountain",
+    "poison",
+    "physician",
+    "gas",
+]);
 const DIGIT: Shape = OneOf(&["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]);
 
 settings! { TENANT:
@@ -78,6 +89,14 @@ settings! { TENANT:
     /// How many minutes those calls may last together in one day of UTC.
     OUTSIDE_MINUTES_MAX = Setting::new("outside_minutes_max", Whole(0, 100_000_000))
         .unset_means("no limit").option("outside-minutes-max").since(OUTGOING_SINCE);
+    /// The country by whose rules the tenant's numbers without `+` are read, as `DE`. It allows no calls, as `--country` does.
+    DIAL_REGION = Setting::new("dial_region", Written(Syntax::Region))
+        .unset_means("that of the agent's site, or else the node's country").option("dial-region").since(NUMBER_PLANS_SINCE);
+    /// The short numbers that the tenant's agents may call, as `116123`. They go to the carrier as they are dialled.
+    SHORT_NUMBERS = Setting::new("short_numbers", SHORT).option("short-number").since(NUMBER_PLANS_SINCE);
+    /// Lists whose numbers are never called, besides that of `--do-not-call`. Each must have a caller or a register.
+    DO_NOT_CALL_LISTS = Setting::new("do_not_call_lists", List(&Name(None), Order::Unique, 16))
+        .option("do-not-call-list").since(NUMBER_PLANS_SINCE);
 }
 
 settings! { SITE:
@@ -104,7 +123,7 @@ settings! { SITE:
         .default_word("refuse").option("when-cut-off").since(ALONE_SINCE);
     /// The site's street address. It is reported with an emergency call from a phone that has none of its own.
     ADDRESS = Setting::new("address", Text(300)).option("address").since(OUTGOING_SINCE);
-    /// The emergency numbers of the site's phones, besides 112, 911 and 999.
+    /// The emergency numbers of the site's phones, besides those of its country and 112, 911 and 999.
     EMERGENCY_NUMBERS = Setting::new("emergency_numbers", List(&Written(Syntax::Digits), Order::Unique, 32))
         .option("emergency-number").since(OUTGOING_SINCE);
     /// The carrier's number for testing emergency calls, as `933`. It takes the same way, and raises no alert.
@@ -116,6 +135,13 @@ settings! { SITE:
     /// The number that those calls show. The carrier must know the address by it. A return call to it rings the phone.
     EMERGENCY_SHOWN_NUMBER = Setting::new("emergency_shown_number", Written(Syntax::Number))
         .unset_means("the trunk's").option("emergency-shown-number").since(OUTGOING_SINCE);
+    /// The country in which the site's phones stand, as `DE`. It gives them their emergency numbers. Their other numbers
+    /// without `+` are read by its rules, unless their tenant has a dial region.
+    SITE_DIAL_REGION = Setting::new("dial_region", Written(Syntax::Region))
+        .unset_means("the node's country").option("dial-region").since(NUMBER_PLANS_SINCE);
+    /// The number of a service that a phone asks for by name (`urn:service:sos.fire`), as `fire=118`. `general` takes the others.
+    EMERGENCY_SERVICES = Setting::new("emergency_services", Map(&SERVICE, &Written(Syntax::Digits), 9))
+        .option_as("emergency-service", "SERVICE=DIGITS").since(NUMBER_PLANS_SINCE);
 }
 
 settings! { CALENDAR:

@@ -1,4 +1,6 @@
-//! The settings of emergency calls, as call control needs them for one phone.
+//! The settings of emergency calls and dial regions, as call control needs them for one phone.
+
+use std::collections::BTreeMap;
 
 use super::{
     Kind, Order, Setting, Shape,
@@ -14,18 +16,25 @@ use crate::{
 
 pub(super) const EMERGENCY_TRUNK_NAMES: Shape = List(&Named(None), Order::Unique, 8);
 
-/// These work without any setting, unless the center has given the digits to an agent or a number of its own.
-pub const USUAL_EMERGENCY_NUMBERS: [&str; 3] = ["112", "911", "999"];
-
-/// Stands for the first emergency number of the phone's site.
-pub const SOS: &str = "urn:service:sos";
+/// What the settings say about the country of a phone or a list.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Regions {
+    /// The dial regions, as `DE`.
+    pub of_tenant: Option<String>,
+    pub of_site: Option<String>,
+    /// The tenant's countries, as `+49`.
+    pub countries: Vec<String>,
+}
 
 /// Where one phone's emergency calls go, and what is known of its place.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct EmergencyRoute {
     pub site: String,
     pub address: String,
+    pub regions: Regions,
+    /// The site's further numbers, and its number for each service.
     pub numbers: Vec<String>,
+    pub services: BTreeMap<String, String>,
     pub test_number: Option<String>,
     pub trunks: Vec<Name>,
     pub shown_number: Option<String>,
@@ -35,31 +44,38 @@ pub struct EmergencyRoute {
     pub takes_return_calls: bool,
 }
 
-impl EmergencyRoute {
-    /// What was dialled, without separators and the `#` by which some phones send at once.
+impl State {
     #[must_use]
-    pub fn digits_of(dialled: &str) -> String {
-        dialled.trim().trim_end_matches('#').replace(['-', '.', ' ', '(', ')'], "")
-    }
-
-    #[must_use]
-    pub fn takes(&self, dialled: &str) -> bool {
-        dialled == SOS
-            || self.numbers.iter().chain(&self.test_number).any(|number| number == dialled)
-    }
-
-    /// The number that the trunk gets for what was dialled.
-    #[must_use]
-    pub fn number_for<'a>(&'a self, dialled: &'a str) -> &'a str {
-        if dialled == SOS {
-            self.numbers.first().map_or(USUAL_EMERGENCY_NUMBERS[0], String::as_str)
-        } else {
-            dialled
+    pub fn regions(&self, tenant: TenantId, site: Option<SiteId>) -> Regions {
+        let site = site.and_then(|site| self.sites.get(&site));
+        let of_site = site.and_then(|site| {
+            self.extra(Kind::Site, TenantId::CLUSTER, &site.name, &center::SITE_DIAL_REGION)
+        });
+        let text = |value: Option<&Value>| value.and_then(Value::as_text).map(str::to_owned);
+        Regions {
+            of_tenant: text(self.of_tenant(tenant, &center::DIAL_REGION)),
+            of_site: text(of_site),
+            countries: texts(self.of_tenant(tenant, &center::COUNTRIES)),
         }
     }
-}
 
-impl State {
+    /// True when these digits reach an agent or a number of the tenant.
+    #[must_use]
+    pub fn is_extension(&self, tenant: TenantId, digits: &str) -> bool {
+        let number = digits.parse().ok().and_then(|number: Name| self.numbers.get(&number));
+        self.agent_numbered(tenant, digits).is_some()
+            || number.is_some_and(|row| row.tenant == tenant)
+    }
+
+    /// True for a phone or an agent with an emergency trunk of their own.
+    #[must_use]
+    pub fn has_emergency_trunk(&self, kind: Kind, tenant: TenantId, name: &Name) -> bool {
+        let named = texts(self.extra(kind, tenant, name, &center::EMERGENCY_TRUNKS));
+        named
+            .iter()
+            .any(|trunk| trunk.parse().is_ok_and(|trunk| self.trunk_named(&trunk).is_some()))
+    }
+
     /// The route of a shared phone, or of an agent's own.
     #[must_use]
     pub fn emergency_route(
@@ -69,6 +85,7 @@ impl State {
         name: &Name,
         site: SiteId,
     ) -> EmergencyRoute {
+        let regions = self.regions(tenant, Some(site));
         let site = self.sites.get(&site).map(|row| &row.name);
         let of_site = |setting: &Setting| self.extra(Kind::Site, TenantId::CLUSTER, site?, setting);
         // Phones and agents have these settings under the keys that sites have.
@@ -76,15 +93,10 @@ impl State {
             self.extra(kind, tenant, name, setting).or_else(|| of_site(setting))
         };
         let text = |value: Option<&Value>| value.and_then(Value::as_text).map(str::to_owned);
-        let is_taken = |digits: &str| {
-            let number = digits.parse().ok().and_then(|number: Name| self.numbers.get(&number));
-            self.agent_numbered(tenant, digits).is_some()
-                || number.is_some_and(|row| row.tenant == tenant)
-        };
-        let mut numbers = texts(of_site(&center::EMERGENCY_NUMBERS));
-        numbers.extend(
-            USUAL_EMERGENCY_NUMBERS.into_iter().filter(|it| !is_taken(it)).map(str::to_owned),
-        );
+        let services =
+            of_site(&center::EMERGENCY_SERVICES).and_then(Value::as_table).into_iter().flatten();
+        let services =
+            services.filter_map(|(service, number)| Some((service.clone(), text(Some(number))?)));
         // When a phone's own trunks fail or are gone, the site's are better than none.
         let named = [
             self.extra(kind, tenant, name, &center::EMERGENCY_TRUNKS),
@@ -112,7 +124,9 @@ impl State {
         EmergencyRoute {
             site: site.map(Name::to_string).unwrap_or_default(),
             address: text(nearest(&center::ADDRESS)).unwrap_or_default(),
-            numbers,
+            regions,
+            numbers: texts(of_site(&center::EMERGENCY_NUMBERS)),
+            services: services.collect(),
             test_number: text(of_site(&center::EMERGENCY_TEST_NUMBER)),
             trunks,
             takes_return_calls: shown_number
@@ -123,23 +137,18 @@ impl State {
         }
     }
 
-    /// What is an emergency number, or the test number, at some site. The center's own numbers are left out.
+    /// The emergency and test numbers that any site names.
     #[must_use]
-    pub fn emergency_numbers(&self) -> Vec<&str> {
+    pub fn emergency_numbers(&self) -> Vec<String> {
         let of_sites = self.sites.iter().flat_map(|site| {
             let of = |setting| self.extra(Kind::Site, TenantId::CLUSTER, &site.name, setting);
-            of(&center::EMERGENCY_NUMBERS)
-                .and_then(Value::as_list)
-                .into_iter()
-                .flatten()
-                .chain(of(&center::EMERGENCY_TEST_NUMBER))
+            let named =
+                of(&center::EMERGENCY_NUMBERS).and_then(Value::as_list).into_iter().flatten();
+            let services = of(&center::EMERGENCY_SERVICES).and_then(Value::as_table);
+            let services = services.into_iter().flat_map(BTreeMap::values);
+            named.chain(services).chain(of(&center::EMERGENCY_TEST_NUMBER))
         });
-        of_sites
-            .filter_map(Value::as_text)
-            .chain(USUAL_EMERGENCY_NUMBERS)
-            .filter(|it| !self.has_number(it))
-            .chain([SOS])
-            .collect()
+        of_sites.filter_map(Value::as_text).map(str::to_owned).collect()
     }
 
     /// The state has no number plan, so this tries every length of a country's code and the usual prefixes.

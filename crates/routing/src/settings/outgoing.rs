@@ -12,13 +12,14 @@ use crate::{
     ids::{AgentId, QueueId, TenantId},
     limits::OUTSIDE_NUMBERS_MAX,
     name::{CallerNumber, Name},
-    number_class::{NumberClass, premium_range, without_trunk_zeros},
+    number_class::{NumberClass, NumberRanges},
     state::State,
     time::UtcMillis,
 };
 
 pub(super) const PREFIXES: Shape =
     List(&Written(Syntax::Prefix), Order::Unique, OUTSIDE_NUMBERS_MAX);
+pub(super) const SHORT: Shape = List(&Written(Syntax::Digits), Order::Unique, 256);
 pub(super) const GRANTED_CLASSES: Shape = List(&OneOf(&["foreign", "premium"]), Order::Unique, 2);
 pub(super) const BARRED: Shape =
     List(&OneOf(&["national", "foreign", "premium"]), Order::Unique, 3);
@@ -58,13 +59,17 @@ pub enum Grant {
         prefix: String,
     },
     Classes(Vec<NumberClass>),
+    Short {
+        holder: String,
+    },
 }
 
 /// What forbids a call. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Ban {
     #[error(
-        "the number's country is not known; write it as +442079460089, or give the nodes [sip] country"
+        "the number's country is not known; write it as +442079460089, or run `tandem tenant set --dial-region REGION`. A \
+         short number needs --short-number"
     )]
     NoCountry,
     #[error("{holder} bars the numbers that begin with {prefix}, by --barred-number")]
@@ -125,11 +130,17 @@ impl State {
         &self,
         exit: OutsideCallRequest,
         number: &CallerNumber,
+        ranges: &NumberRanges,
     ) -> Result<Grant, Ban> {
         let (holders, text) = (self.holders(exit), number.expose());
-        let list = self
-            .of_tenant(exit.tenant, &center::DO_NOT_CALL)
-            .and_then(|it| it.as_text()?.parse::<Name>().ok());
+        let lists = self.do_not_call_lists(exit.tenant);
+        let allows_short = |holder: &&Holder<'_>| {
+            text.len() < SUBSCRIBER_DIGITS_MIN
+                && holder.texts(&center::SHORT_NUMBERS).any(|short| short == text)
+        };
+        if let Some(holder) = holders.iter().find(allows_short) {
+            return Ok(Grant::Short { holder: holder.title() });
+        }
         let needs_grant = match exit.cause {
             CallCause::Agent | CallCause::Transfer => true,
             CallCause::Callback | CallCause::Flow => false,
@@ -142,35 +153,36 @@ impl State {
             };
             let is_extension = exit.cause == CallCause::Flow && text.len() < SUBSCRIBER_DIGITS_MIN;
             let is_refused =
-                needs_grant || !is_extension && (list.is_some() || holders.iter().any(bars));
+                needs_grant || !is_extension && (!lists.is_empty() || holders.iter().any(bars));
             return if is_refused { Err(Ban::NoCountry) } else { Ok(Grant::Unneeded) };
         }
-        let plain = without_trunk_zeros(text);
-        let countries = || holders.iter().flat_map(|it| it.texts(&center::COUNTRIES));
-        let mut classes = NumberClass::of(text, countries());
-        // In Italy the zero belongs to the number, and in the other countries it changes nothing.
-        if !classes.contains(&NumberClass::Premium)
-            && !text.starts_with("+39")
-            && premium_range(&plain).is_some()
-        {
-            classes.push(NumberClass::Premium);
-        }
-        for spelling in [text, &plain].into_iter().take(if text.starts_with("+39") { 1 } else { 2 })
-        {
-            if let Some(list) =
-                list.as_ref().filter(|list| self.reaches_listed(exit.tenant, list, spelling))
-            {
+        let countries = holders.iter().flat_map(|it| it.texts(&center::COUNTRIES));
+        let classes = ranges.classes_of(text, countries);
+        for spelling in ranges.spellings(text) {
+            let has_it = |list: &&Name| {
+                let mut reached = numbers_reached_by(&spelling);
+                reached.any(|start| self.is_listed(exit.tenant, list, &CallerNumber::new(start)))
+            };
+            if let Some(list) = lists.iter().find(has_it) {
                 return Err(Ban::DoNotCall(list.clone()));
             }
-            holders.iter().try_for_each(|holder| check_bars(*holder, spelling, &classes))?;
+            holders.iter().try_for_each(|holder| check_bars(*holder, &spelling, &classes))?;
         }
-        if needs_grant { grant(&holders, exit.cause, text, classes) } else { Ok(Grant::Unneeded) }
+        if !needs_grant {
+            return Ok(Grant::Unneeded);
+        }
+        grant(&holders, exit.cause, (text, ranges.premium_range(text)), classes)
     }
 
-    /// Telephone networks ignore surplus digits, so a number also reaches the listed one with which it begins.
-    fn reaches_listed(&self, tenant: TenantId, list: &Name, number: &str) -> bool {
-        let shorter = (SUBSCRIBER_DIGITS_MIN + 1..number.len()).filter_map(|end| number.get(..end));
-        shorter.chain([number]).any(|start| self.is_listed(tenant, list, &CallerNumber::new(start)))
+    /// The names of the lists whose numbers a tenant never calls.
+    #[must_use]
+    pub fn do_not_call_lists(&self, tenant: TenantId) -> Vec<Name> {
+        let further = self.of_tenant(tenant, &center::DO_NOT_CALL_LISTS).and_then(Value::as_list);
+        let all = self
+            .of_tenant(tenant, &center::DO_NOT_CALL)
+            .into_iter()
+            .chain(further.into_iter().flatten());
+        all.filter_map(|name| name.as_text()?.parse().ok()).collect()
     }
 
     /// A lent agent's own rules are those of another tenant, who does not pay for this call.
@@ -247,6 +259,14 @@ impl State {
         all.find(|queue| queue.tenant == row.tenant && queue.retiring.is_none())
     }
 
+    /// The number that an agent has chosen for their calls, if it is still one of this tenant's.
+    #[must_use]
+    pub fn shown_number_of(&self, row: &Agent, tenant: TenantId) -> Option<Name> {
+        let chosen = self.extra(Kind::Agent, row.tenant, &row.name, &agent::SHOWN_NUMBER)?;
+        let number = self.numbers.get(&chosen.as_text()?.parse().ok()?)?;
+        (number.tenant == tenant).then(|| number.number.clone())
+    }
+
     /// The number that calls for a queue show. It is never another tenant's.
     #[must_use]
     pub fn shown_number(&self, row: &Queue) -> Option<Name> {
@@ -265,6 +285,12 @@ impl State {
             self.numbers.iter().filter(|it| it.tenant == tenant && is_dialable(&it.number));
         own.find(|it| self.direct_agent(it).is_none()).map(|it| it.number.clone())
     }
+}
+
+/// Telephone networks ignore surplus digits, so a number also reaches the shorter ones with which it begins.
+pub fn numbers_reached_by(number: &str) -> impl Iterator<Item = &str> {
+    let shorter = (SUBSCRIBER_DIGITS_MIN + 1..number.len()).filter_map(|end| number.get(..end));
+    shorter.chain([number])
 }
 
 fn is_dialable(number: &Name) -> bool {
@@ -286,7 +312,7 @@ fn check_bars(holder: Holder<'_>, number: &str, classes: &[NumberClass]) -> Resu
 fn grant(
     holders: &[Holder<'_>],
     cause: CallCause,
-    number: &str,
+    (number, premium_range): (&str, Option<&str>),
     classes: Vec<NumberClass>,
 ) -> Result<Grant, Ban> {
     let has_class = |class: &NumberClass| {
@@ -296,7 +322,7 @@ fn grant(
                 .any(|it| it.texts(&center::OUTSIDE_CLASSES).any(|word| word == class.word()))
     };
     let is_premium = classes.contains(&NumberClass::Premium) && !has_class(&NumberClass::Premium);
-    let range = premium_range(number).map_or(usize::MAX, str::len);
+    let range = premium_range.map_or(usize::MAX, str::len);
     // A queue's prefixes were once for transfers alone. They serve agents' own calls when the tenant has named its country.
     let has_country = holders.iter().any(|it| it.texts(&center::COUNTRIES).next().is_some());
     for holder in holders

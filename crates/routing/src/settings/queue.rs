@@ -6,7 +6,7 @@ use super::{
     Syntax,
     definition::words,
     flow::PROMPTS,
-    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES},
+    outgoing::{BARRED, GRANTED_CLASSES, PREFIXES, SHORT},
 };
 use crate::{
     entity::SiteChoice,
@@ -19,8 +19,8 @@ use crate::{
     rules::Load,
     strategy::Strategy,
     versions::{
-        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, MESSAGES_SINCE, OUTGOING_SINCE, RECORDING_SINCE,
-        RISING_PLACE_SINCE, TELEPHONY_SINCE,
+        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
+        OUTGOING_SINCE, RECORDING_SINCE, RISING_PLACE_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -188,6 +188,8 @@ settings! { QUEUE:
     /// The number that agents' calls for this queue show. It must be one of the tenant's.
     SHOWN_NUMBER = Setting::new("shown_number", Name(None))
         .unset_means("the first number that leads to it").option("shown-number").since(OUTGOING_SINCE);
+    /// The short numbers that agents may call for this queue, as `116123`. They go to the carrier as they are dialled.
+    SHORT_NUMBERS = Setting::new("short_numbers", SHORT).option("short-number").since(NUMBER_PLANS_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

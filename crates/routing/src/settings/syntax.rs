@@ -26,6 +26,8 @@ pub enum Syntax {
     Language,
     /// An HTTPS address.
     Url,
+    /// The ISO 3166 code of a country. Whether it has a number plan is checked before the log.
+    Region,
 }
 
 impl Syntax {
@@ -41,6 +43,7 @@ impl Syntax {
             Self::Prompt => "prompt",
             Self::Language => "language",
             Self::Url => "URL",
+            Self::Region => "region",
         }
     }
 
@@ -57,6 +60,7 @@ impl Syntax {
             Self::Network => "an address or a network, as \"192.0.2.0/24\"",
             Self::Prompt => "a prompt's name, as \"welcome\"",
             Self::Language => Language::WANTED,
+            Self::Region => "the ISO code of a country in capitals, as \"DE\"",
             Self::Url => {
                 "an HTTPS address without a password, as \"https://crm.example.net/caller\""
             }
@@ -77,6 +81,7 @@ impl Syntax {
             Self::Network => Network::parse(text).is_some(),
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),
+            Self::Region => text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_uppercase()),
             Self::Url => {
                 let host =
                     text.strip_prefix("https://").and_then(|rest| rest.split(['/', '?']).next());

@@ -11,7 +11,8 @@ use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
     trunk::{DialledIn, Encryption, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
     versions::{
-        ENCRYPTION_SINCE, PASS_PRIVATE_SINCE, TELEPHONY_SINCE as SINCE, TRUNK_IDENTITY_SINCE,
+        ENCRYPTION_SINCE, NUMBER_PLANS_SINCE, PASS_PRIVATE_SINCE, TELEPHONY_SINCE as SINCE,
+        TRUNK_IDENTITY_SINCE,
     },
 };
 
@@ -82,6 +83,9 @@ settings! { TRUNK:
     /// The format of the numbers that Tandem sends to the carrier.
     NUMBERS_OUT = Setting::new("numbers_out", OneOf(&FORMATS))
         .default_word("+e164").option("numbers-out").since(SINCE);
+    /// The country by whose rules the carrier writes and reads national numbers, as `DE`.
+    DIAL_REGION = Setting::new("dial_region", Written(Syntax::Region))
+        .unset_means("the node's country, or else its site's dial region").option("dial-region").since(NUMBER_PLANS_SINCE);
     /// Where the carrier's INVITE has the dialled number: in the Request-URI or in the To header.
     DIALLED_IN = Setting::new("dialled_in", OneOf(&PLACES))
         .default_word("request-uri").option("dialled-in").since(SINCE);

@@ -171,6 +171,13 @@ pub enum TableTag {
     ContestOrigin = 104,
     /// Rows of a lone site's copy, never of the cluster's state.
     HourBefore = 105,
+    Ranges = 106,
+    Register = 107,
+    /// Rows of the history, never of the state.
+    RegisterBlock = 108,
+    RunningEmergency = 109,
+    ConsultedEmergency = 110,
+    RegisteredCaller = 111,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -290,6 +290,11 @@ impl Headers {
         Ok(self.parsed(HeaderName::ReferTo, parse_replaced)?.flatten())
     }
 
+    /// The whole value of that Replaces, for the INVITE that the REFER asks for.
+    pub fn replaces_in_refer(&self) -> Option<SipText> {
+        SipText::new(replaces_in(self.first(&HeaderName::ReferTo)?)?).ok()
+    }
+
     /// RAck.
     ///
     /// # Errors
@@ -323,20 +328,22 @@ impl Headers {
     }
 }
 
-fn parse_replaced(refer_to: &SipText) -> Result<Option<CallId>, SyntaxError> {
+fn replaces_in(refer_to: &SipText) -> Option<Vec<u8>> {
     let mut headers = refer_to.as_bytes().split(|byte| b"?&".contains(byte)).skip(1);
     let value = headers.find_map(|header| {
         let (name, value) = header.split_at_checked("Replaces=".len())?;
         name.eq_ignore_ascii_case(b"Replaces=").then_some(value)
     });
-    let Some(value) = value.and_then(|it| it.split(|byte| *byte == b'>').next()) else {
-        return Ok(None);
-    };
-    let mut value = unescape(value);
+    let mut value = unescape(value?.split(|byte| *byte == b'>').next()?);
     // Some phones escape the value twice.
     if value.windows(7).any(|part| part.eq_ignore_ascii_case(b"-tag%3D")) {
         value = unescape(&value);
     }
+    Some(value)
+}
+
+fn parse_replaced(refer_to: &SipText) -> Result<Option<CallId>, SyntaxError> {
+    let Some(value) = replaces_in(refer_to) else { return Ok(None) };
     let call_id = value.split(|byte| *byte == b';').next().unwrap_or_default().trim_ascii();
     let text = str::from_utf8(call_id).ok().and_then(|it| SipText::copy_of(it).ok());
     CallId::parse(&text.ok_or(SyntaxError::BadValue)?).map(Some)

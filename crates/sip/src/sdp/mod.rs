@@ -24,7 +24,7 @@ pub use audio::{
 };
 pub use description::{RemoteDescription, SdpError, StreamLine};
 pub use local::{LocalDescription, Origin, SdpVersionBlock, VersionsExhausted};
-pub use multipart::sdp_part;
+pub use multipart::{location_parts, sdp_part, with_parts};
 pub use negotiate::{
     AddressFamily, AnswerError, Capabilities, CodecOrder, DescribeError, LocalMedia, Negotiated,
     NegotiationError, OFFERED_EVENTS, OfferedMedia, Srtp, Support, SupportedCodec, accept_answer,

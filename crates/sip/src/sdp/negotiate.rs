@@ -458,7 +458,8 @@ fn choose_crypto(
     if capabilities.srtp == Srtp::Never {
         return None;
     }
-    audio.crypto.iter().find(|line| suites.contains(&line.key.suite)).cloned()
+    let usable = audio.crypto.iter().filter(|line| suites.contains(&line.key.suite));
+    usable.min_by_key(|line| line.has_plain_rtcp).cloned()
 }
 
 fn needs_key(profile: Profile, capabilities: &Capabilities) -> bool {

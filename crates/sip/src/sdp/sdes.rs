@@ -106,12 +106,16 @@ impl fmt::Debug for MasterKey {
     }
 }
 
+const PLAIN_RTCP: &str = "UNENCRYPTED_SRTCP";
+
 /// An `a=crypto` line that we can use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CryptoLine {
     /// An answer repeats the tag of the line that it has chosen.
     pub tag: u32,
     pub key: MasterKey,
+    /// It says `UNENCRYPTED_SRTCP`, which an answer must repeat (section 5.1.2). The audio is encrypted all the same.
+    pub has_plain_rtcp: bool,
 }
 
 impl CryptoLine {
@@ -121,19 +125,26 @@ impl CryptoLine {
         let mut words = value.split_ascii_whitespace();
         let (tag, suite, key) = (words.next()?.parse().ok()?, words.next()?, words.next()?);
         let suite = Suite::ALL.into_iter().find(|it| it.name().eq_ignore_ascii_case(suite))?;
+        let has_plain_rtcp = words.clone().any(|word| word.eq_ignore_ascii_case(PLAIN_RTCP));
         let may_be_ignored = |parameter: &str| {
             let parameter = parameter.to_ascii_uppercase();
-            parameter == "KDR=0"
+            ["KDR=0", PLAIN_RTCP].contains(&parameter.as_str())
                 || ["-", "WSH=", "FEC_ORDER="].iter().any(|it| parameter.starts_with(it))
         };
         if key.contains(';') || !words.all(may_be_ignored) {
             return None;
         }
-        Some(Self { tag, key: MasterKey::parse(suite, key)? })
+        Some(Self { tag, key: MasterKey::parse(suite, key)?, has_plain_rtcp })
     }
 
     pub(super) fn value(&self) -> String {
-        format!("{} {} inline:{}", self.tag, self.key.suite.name(), BASE64.encode(&self.key.bytes))
+        let line = format!(
+            "{} {} inline:{}",
+            self.tag,
+            self.key.suite.name(),
+            BASE64.encode(&self.key.bytes)
+        );
+        if self.has_plain_rtcp { format!("{line} {PLAIN_RTCP}") } else { line }
     }
 }
 
@@ -170,8 +181,11 @@ mod tests {
     #[test]
     fn lines_are_written() {
         for suite in Suite::ALL {
-            let line =
-                CryptoLine { tag: 1, key: MasterKey::random(suite, &mut Prng::from_number(1)) };
+            let line = CryptoLine {
+                tag: 1,
+                key: MasterKey::random(suite, &mut Prng::from_number(1)),
+                has_plain_rtcp: suite == Suite::ALL[0],
+            };
             assert_eq!(CryptoLine::parse(line.value().trim_end_matches('=')), Some(line.clone()));
             assert_eq!(format!("{:?}", line.key), format!("MasterKey({} …)", suite.name()));
         }

@@ -279,8 +279,10 @@ fn answers_to_encrypted_offers() {
     ] {
         let capabilities = Capabilities { srtp, ..Capabilities::default() };
         let key = MasterKey::random(Suite::AesCm128Sha80, &mut crate::prng::Prng::from_number(1));
-        let local =
-            LocalMedia { crypto: vec![CryptoLine { tag: 1, key }], ..local(Direction::SendRecv) };
+        let local = LocalMedia {
+            crypto: vec![CryptoLine { tag: 1, key, has_plain_rtcp: false }],
+            ..local(Direction::SendRecv)
+        };
         let (_, offered) = offer(&capabilities, None, &local, &mut description()).unwrap();
         let answer = describe(&format!("m=audio 9 RTP/{profile} 0\r\n{crypto}"));
         let agreed = accept_answer(&offered, &answer, &capabilities).ok();

@@ -15,7 +15,8 @@ pub(super) fn plan(plan: &ConfigPlan) -> String {
         return lines(plan.problems.iter().map(problem));
     }
     if plan.changes.is_empty() {
-        return format!("no changes: version {} is what is asked for", plan.base_version);
+        let same = format!("no changes: version {} is what is asked for", plan.base_version);
+        return lines([same].into_iter().chain(faults(plan)));
     }
     let mut text = format!("planned for version {}: {}\n\n", plan.base_version, plan.summary);
     text.push_str(&changes(&plan.changes));

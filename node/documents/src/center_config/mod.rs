@@ -13,6 +13,7 @@ mod current;
 mod diff;
 mod document;
 mod export;
+mod flow_numbers;
 mod flow_warnings;
 mod flows;
 mod form;
@@ -196,6 +197,7 @@ pub fn plan_and_try(
         return Err(NoPlan::Documents(told(&texts, said.problems)));
     }
     let mut target = said.over(&current, prune);
+    flow_numbers::read(state, tenant, &said, &mut target);
     let not_yet = abroad::leave_out(state, tenant, &mut target);
     let differences = diff::differences(&current, &target);
     if let Some(message) = too_much(state, tenant, &target, &differences) {

@@ -66,6 +66,13 @@ impl Reader<'_> {
 
     /// Checks a text, and notes what it names.
     pub(super) fn text(&mut self, shape: &Shape, text: &str, at: At) -> Option<Value> {
+        if matches!(shape, Shape::Written(Syntax::Region)) {
+            let plan = tandem_numbers::Plan::named(text);
+            return plan
+                .map(|plan| plan.region.into())
+                .map_err(|error| self.problem(at, error.to_string()))
+                .ok();
+        }
         let value = Value::from(text);
         if let Err(fault) = shape.check(&value) {
             self.problem(at, fault.here());

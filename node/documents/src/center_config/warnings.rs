@@ -97,23 +97,27 @@ pub fn unkept_conversations(site: &Name, settings: &Values) -> Option<String> {
     })
 }
 
-/// The sites from which agents can call out, though their emergency calls would find no trunk.
+/// The sites that name an emergency trunk which is not there.
 fn without_emergency_trunk(target: &Whole) -> impl Iterator<Item = String> {
     let trunks: Vec<Trunk> =
         target.trunks.iter().map(|(name, row)| Trunk::of(name.clone(), &row.values())).collect();
-    let can_call_out = trunks.iter().any(|trunk| trunk.outbound);
-    let staffed: BTreeSet<&Name> = target.agents.values().map(|row| &row.spec.site).collect();
     target.sites.iter().filter_map(move |(site, row)| {
-        let named = row.extras.get(center::EMERGENCY_TRUNKS.key).and_then(Value::as_list).unwrap_or_default();
-        let exists = |name: &&str| trunks.iter().any(|trunk| trunk.name.as_str() == *name && !trunk.hosts.is_empty());
+        let named = row
+            .extras
+            .get(center::EMERGENCY_TRUNKS.key)
+            .and_then(Value::as_list)
+            .unwrap_or_default();
+        let exists = |name: &&str| {
+            trunks.iter().any(|trunk| trunk.name.as_str() == *name && !trunk.hosts.is_empty())
+        };
         // Only the documents of the tenant `default` have trunks.
-        if let Some(missing) = named.iter().filter_map(Value::as_text).find(|name| !trunks.is_empty() && !exists(name)) {
-            return Some(format!("site {site} names the emergency trunk {missing}, which does not exist or has no host"));
-        }
-        let has_trunk = !named.is_empty() || trunks.iter().any(|trunk| trunk.outbound && trunk.serves(site));
-        (can_call_out && staffed.contains(site) && !has_trunk).then(|| {
-            format!("agents at site {site} can call out, but cannot reach an emergency number: give the site emergency_trunks")
-        })
+        let missing = named
+            .iter()
+            .filter_map(Value::as_text)
+            .find(|name| !trunks.is_empty() && !exists(name))?;
+        Some(format!(
+            "site {site} names the emergency trunk {missing}, which does not exist or has no host"
+        ))
     })
 }
 

@@ -77,6 +77,7 @@ impl Agents for Api {
         let who = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
         let command = put_command(tenant, &asked)?;
+        self.check_dialling_of(&asked.tenant, &command).await?;
         let reply = self.change(command, asked.idempotency_key.clone()).await?;
         if !asked.password.is_empty() {
             let user = self.core()?.view(|replica, _| phone_user(&replica.0, tenant, &who))?;

@@ -7,6 +7,7 @@ use std::{
 };
 
 use tandem_cluster::audit::Thing;
+use tandem_numbers::{NumberError, Plan, Reader, Scope};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::{Command, ListSpec, Rejection},
@@ -15,12 +16,13 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     settings::Value,
 };
-use tandem_sip::numbering::{NumberError, NumberPlan, Scope};
 use tonic::{Request, Response, Status};
 
 use crate::{
     api::{
-        Api, name,
+        Api,
+        dialling::concerns::empty_list,
+        name,
         paging::{Cursor, Look},
         read::View,
         tenancy::refused,
@@ -42,7 +44,10 @@ impl Callers for Api {
         let asked = request.into_inner();
         let (as_of, lists) =
             self.survey(&asked.tenant, asked.consistency, lists(&self.numbers)).await?;
-        Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists }))
+        let reader = self.reader(&asked.tenant).await?;
+        let certain = reader.plan.filter(|_| reader.rivals.is_empty());
+        let dial_region = certain.map(|plan| plan.region.to_owned()).unwrap_or_default();
+        Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists, dial_region }))
     }
 
     async fn show(
@@ -51,11 +56,12 @@ impl Callers for Api {
     ) -> Result<Response<api::ShowCallersReply>, Status> {
         let asked = request.into_inner();
         let list = name("list", &asked.list)?;
+        let reader = self.reader(&asked.tenant).await?;
         let after = match asked.after.as_str() {
             "" => None,
             after => Some(
                 as_stored(after)
-                    .map_or_else(|| entry(&self.numbers, after).map(|(caller, ..)| caller), Ok),
+                    .map_or_else(|| entry(&reader, after).map(|(caller, ..)| caller), Ok),
             ),
         };
         let after = after.transpose();
@@ -106,6 +112,20 @@ impl Callers for Api {
             },
         }))
     }
+
+    async fn load_register(
+        &self,
+        request: Request<api::LoadRegisterRequest>,
+    ) -> Result<Response<api::LoadRegisterReply>, Status> {
+        self.load_step(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn unload_register(
+        &self,
+        request: Request<api::UnloadRegisterRequest>,
+    ) -> Result<Response<api::PutReply>, Status> {
+        self.unload(request.into_inner()).await.map(|()| Response::new(api::PutReply::default()))
+    }
 }
 
 /// A change of a list, as it was understood.
@@ -132,10 +152,25 @@ impl Api {
                 "a change has at most {LIST_CHANGES_MAX} callers: send a longer list in parts"
             )));
         }
-        let read: Vec<_> = texts().map(|text| entry(&self.numbers, text)).collect();
+        let rules = |view: View<'_>| {
+            Ok((
+                view.reader(&self.numbers),
+                view.machine.queue().do_not_call_lists(view.tenant).contains(&list),
+            ))
+        };
+        let (_, (reader, must_protect)) =
+            self.look(&asked.tenant, api::Consistency::Linearizable.into(), rules).await?;
+        let read_one = |(at, text): (usize, &String)| {
+            if must_protect && at < asked.add.len() {
+                protecting_entry(&reader, text)
+            } else {
+                entry(&reader, text)
+            }
+        };
+        let read: Vec<_> = texts().enumerate().map(read_one).collect();
         // Before the country was set, or by an earlier release, they were stored in other forms.
         let earlier = |text: &String| {
-            let without_country = entry(&NumberPlan::default(), text).ok();
+            let without_country = entry(&Reader::default(), text).ok();
             [without_country.map(|(caller, ..)| caller), as_stored(text)].into_iter().flatten()
         };
         let forms = read.iter().flatten().map(|(caller, ..)| caller.clone());
@@ -184,7 +219,7 @@ fn as_stored(text: &str) -> Option<CallerNumber> {
 }
 
 /// A caller as people write them: `+442079460089`, or `+4420*` for all whose numbers begin so.
-pub fn entry(plan: &NumberPlan, text: &str) -> Result<(CallerNumber, Matches, Scope), NumberError> {
+pub fn entry(plan: &Reader, text: &str) -> Result<(CallerNumber, Matches, Scope), NumberError> {
     let text = text.trim();
     let (number, matches) = match text.strip_suffix('*') {
         Some(start) => (start, Matches::Prefix),
@@ -200,6 +235,64 @@ pub fn entry(plan: &NumberPlan, text: &str) -> Result<(CallerNumber, Matches, Sc
         return Err(NumberError::NoNumber);
     }
     Ok((CallerNumber::new(read.number.expose()), matches, read.scope))
+}
+
+/// The same for a do-not-call list. Only a whole number with its country keeps a call from being made.
+fn protecting_entry(
+    reader: &Reader,
+    text: &str,
+) -> Result<(CallerNumber, Matches, Scope), NumberError> {
+    if let Some(start) = text.trim().strip_suffix('*') {
+        let read = reader.read_global_beginning(start)?;
+        return Ok((CallerNumber::new(read.number.expose()), Matches::Prefix, read.scope));
+    }
+    reader.read_whole(text)?;
+    entry(reader, text)
+}
+
+/// Why an entry of a do-not-call list may protect nobody, or somebody else.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Doubt {
+    NoNumber,
+    /// It has the code of the node's country, and may have been written for this region.
+    MeantFor(&'static str),
+}
+
+/// Before there were dial regions, the node's country was given to every entry.
+fn doubt_of(row: &ListedCaller, node: &Reader, reader: &Reader) -> Option<Doubt> {
+    let stored =
+        Reader::default().read(row.caller.expose()).ok().filter(|read| read.number.is_global());
+    let Some(stored) = stored else { return Some(Doubt::NoNumber) };
+    if row.matches == Matches::Prefix {
+        return None;
+    }
+    let own = node.plan.filter(|plan| stored.number.expose()[1..].starts_with(plan.code));
+    let is_meant = |home: &&'static Plan| {
+        own.is_some_and(|own| own.code != home.code)
+            && node.spellings(&stored.number).iter().take(1).any(|written| {
+                Reader::of(home)
+                    .read(written)
+                    .is_ok_and(|read| read.is_assigned() && read.number != stored.number)
+            })
+    };
+    let home = reader.plan.into_iter().chain(reader.rivals.iter().copied()).find(is_meant);
+    home.map(|plan| Doubt::MeantFor(plan.region))
+        .or(stored.check_whole().err().map(|_| Doubt::NoNumber))
+}
+
+/// The entries are named by their last digits, as everywhere.
+fn warning(list: &Name, doubt: Doubt, entries: &[String]) -> String {
+    let (count, named) = (entries.len(), crate::drills::readiness::listed(entries));
+    let what = match doubt {
+        Doubt::NoNumber => "are no whole numbers with their country, and protect nobody".to_owned(),
+        Doubt::MeantFor(region) => {
+            format!("have the node's country code, but may have been written for {region}")
+        }
+    };
+    format!(
+        "{count} entries of the do-not-call list {list} {what} ({named}): find them with `tandem callers show {list}`, and \
+         add them again with + and their country's code"
+    )
 }
 
 /// A page of a list's callers.
@@ -242,18 +335,28 @@ fn written(row: &ListedCaller) -> String {
 
 /// A tenant's lists, with the numbers that go by them.
 pub(crate) fn lists(
-    plan: &NumberPlan,
+    node: &Reader,
 ) -> impl FnMut(View<'_>, &Look) -> Result<Option<Vec<api::CallerList>>, Status> {
     let mut lists: BTreeMap<Name, api::CallerList> = BTreeMap::new();
     let (mut callers, mut numbers) = (Cursor::Begin, Cursor::Begin);
+    let mut doubts: BTreeMap<(Name, Doubt), Vec<String>> = BTreeMap::new();
     move |view, look| {
         let state = view.machine.queue();
+        let (reader, protecting) = (view.reader(node), state.do_not_call_lists(view.tenant));
         let seen = callers.each(look, state.listed(), |row| {
             if row.tenant == view.tenant {
                 let list = lists.entry(row.list.clone()).or_default();
                 list.callers += 1;
                 list.prefixes += u64::from(row.matches == Matches::Prefix);
-                let today = entry(plan, &written(row));
+                if protecting.contains(&row.list)
+                    && let Some(doubt) = doubt_of(row, node, &reader)
+                {
+                    doubts
+                        .entry((row.list.clone(), doubt))
+                        .or_default()
+                        .push(row.caller.to_string());
+                }
+                let today = entry(&reader, &written(row));
                 list.outdated += u64::from(today.is_ok_and(|(caller, ..)| caller != row.caller));
             }
         }) && numbers.each(look, state.numbers(), |number| {
@@ -266,8 +369,24 @@ pub(crate) fn lists(
                 }
             }
         });
+        if !seen {
+            return Ok(None);
+        }
+        for row in view.machine.registers_of(view.tenant).filter(|row| row.next.is_none()) {
+            let list = lists.entry(row.list.clone()).or_default();
+            list.registered += row.numbers;
+            list.register_date_utc_ms = row.date.0;
+        }
+        for name in protecting {
+            let list = lists.entry(name.clone()).or_default();
+            list.do_not_call = true;
+            list.warnings.extend((list.callers + list.registered == 0).then(|| empty_list(&name)));
+        }
+        for ((name, doubt), entries) in std::mem::take(&mut doubts) {
+            lists.entry(name.clone()).or_default().warnings.push(warning(&name, doubt, &entries));
+        }
         let named = |(name, list): (Name, _)| api::CallerList { name: name.to_string(), ..list };
-        Ok(seen.then(|| std::mem::take(&mut lists).into_iter().map(named).collect()))
+        Ok(Some(std::mem::take(&mut lists).into_iter().map(named).collect()))
     }
 }
 
@@ -278,7 +397,7 @@ mod tests {
     // Goal: numbers are read as callers' numbers are; what is none is refused, and the refusal does not tell it.
     #[test]
     fn entries() {
-        let plan = NumberPlan::default();
+        let plan = Reader::default();
         for (text, number, matches) in [
             ("+442079460089", "+442079460089", Matches::Exactly),
             ("+44 (0)20 7946-0089", "+442079460089", Matches::Exactly),

@@ -7,6 +7,7 @@ pub(crate) mod census;
 mod forecast;
 pub(crate) mod queues;
 pub(crate) mod rebalance;
+mod registers;
 pub(crate) mod retire;
 mod schedules;
 mod sheet;

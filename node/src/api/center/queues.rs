@@ -1,5 +1,6 @@
 //! `Queues`: queues, and the numbers that lead to them.
 
+use tandem_numbers::Reader;
 use tandem_proto::api::v1::{
     self as api, Consistency, ListNumbersReply, ListNumbersRequest, ListQueuesReply,
     ListQueuesRequest, Number, PutNumberRequest, PutQueueRequest, PutReply, QueueStatus,
@@ -12,7 +13,6 @@ use tandem_routing::{
     name::Name,
     settings::{Entry, Kind, NumberEntry, QueueEntry},
 };
-use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -143,9 +143,23 @@ pub(crate) fn put_command(tenant: TenantId, queue: Option<api::Queue>) -> Result
 }
 
 impl Api {
+    pub(crate) async fn check_dialling_of(
+        &self,
+        tenant: &str,
+        command: &Command,
+    ) -> Result<(), Status> {
+        // Scripts put thousands of agents, so only a refusal waits until this replica has caught up.
+        let check = |view: View<'_>| self.check_dialling(view, command);
+        if self.look(tenant, 0, check).await.is_err() {
+            self.look(tenant, Consistency::Linearizable.into(), check).await?;
+        }
+        Ok(())
+    }
+
     /// A list that a number names for the first time is mostly a spelling mistake.
     pub(crate) async fn check_lists(&self, tenant: &str, command: &Command) -> Result<(), Status> {
         let consistency = Consistency::Linearizable.into();
+        self.check_dialling_of(tenant, command).await?;
         match command {
             Command::ConfigureNumber { rules, .. } if !rules.lists.is_empty() => {
                 self.look(tenant, consistency, |view| known_lists(view, rules)).await?;
@@ -183,7 +197,7 @@ fn known_lists(view: View<'_>, rules: &NumberRules) -> Result<(), Status> {
 
 /// What is called: a name, or a telephone number with its blanks and brackets.
 pub(crate) fn called(text: &str) -> Result<Name, Status> {
-    name("number", text).or_else(|refusal| match NumberPlan::default().read(text) {
+    name("number", text).or_else(|refusal| match Reader::default().read(text) {
         Ok(read) => name("number", read.number.expose()),
         Err(_) => Err(refusal),
     })

@@ -5,6 +5,7 @@ use tandem_proto::api::v1::{self as api, preview_change_request::Change};
 use tandem_routing::{
     command::Command,
     ids::{GroupId, TenantId},
+    settings::{Kind, agent},
     state::State,
 };
 use tonic::Status;
@@ -14,6 +15,7 @@ use crate::{
     api::{
         Api,
         center::{agents, calendars, queues, rebalance::stranded_queues, sites},
+        dialling::concerns::Surroundings,
         name,
         read::View,
         settings::{self, documents::aside},
@@ -61,8 +63,11 @@ impl Api {
             let twins = plain.iter().flat_map(|command| self.other_spellings(view, command));
             let vain =
                 plain.iter().filter_map(|command| warnings::vain_callbacks(command, can_call_out));
-            let (warnings, changes) =
-                (twins.chain(vain).chain(unkept).collect(), changes.unwrap_or_default());
+            let empty = self.check_dialling(view, &command)?;
+            let (warnings, changes) = (
+                twins.chain(vain).chain(unkept).chain(empty).collect(),
+                changes.unwrap_or_default(),
+            );
             let may_strand = !plain.iter().all(|command| strands_nobody(state, command));
             let preview = api::ChangePreview { warnings, changes, ..<_>::default() };
             Ok((view.tenant, may_strand.then(|| state.rows()), preview))
@@ -86,11 +91,59 @@ impl Api {
         Ok(preview)
     }
 
+    /// Refuses a change that takes an emergency number away, or names a do-not-call list that is none. Returns a warning.
+    pub(in crate::api) fn check_dialling(
+        &self,
+        view: View<'_>,
+        command: &Command,
+    ) -> Result<Option<String>, Status> {
+        let spec = settings::spec_of(command)
+            .filter(|spec| [Kind::Agent, Kind::Number, Kind::Tenant].contains(&spec.kind));
+        let state = view.machine.queue();
+        // The log tells what else is wrong.
+        let Some((spec, Ok(outcome))) =
+            spec.as_ref().map(|spec| (spec, state.settings_outcome(view.tenant, spec)))
+        else {
+            return Ok(None);
+        };
+        let around = Surroundings::of(view.machine, &self.numbers);
+        let refused =
+            |why: String| Status::failed_precondition(format!("{why}; nothing was changed"));
+        if spec.kind == Kind::Tenant {
+            let tenant = state.tenant_named(&spec.name);
+            return around
+                .check_lists(state, tenant, (outcome.before.as_ref(), &outcome.after))
+                .map_err(refused);
+        }
+        let shown = |values: &tandem_routing::settings::Values| {
+            values.get(agent::SHOWN_NUMBER.key)?.as_text().map(str::to_owned)
+        };
+        if spec.kind == Kind::Agent
+            && let Some(number) = shown(&outcome.after)
+                .filter(|it| outcome.before.as_ref().and_then(shown).as_ref() != Some(it))
+        {
+            crate::api::dialling::concerns::check_shown_number(state, view.tenant, &number)
+                .map_err(refused)?;
+        }
+        let new = Surroundings::extension_in(spec.kind, &spec.name, &outcome.after);
+        if let Some(digits) = new.filter(|digits| !state.is_extension(view.tenant, digits)) {
+            let site = outcome
+                .after
+                .get(agent::SITE.key)
+                .and_then(|site| state.site_named(&site.as_text()?.parse().ok()?));
+            around
+                .check_extension(state, (view.tenant, site.map(|site| site.id)), &digits)
+                .map_err(refused)?;
+        }
+        Ok(None)
+    }
+
     /// The same called number may be there in another spelling, and lead elsewhere.
     fn other_spellings(&self, view: View<'_>, command: &Command) -> Vec<String> {
         let Command::ConfigureNumber { number, .. } = command else { return Vec::new() };
-        let Ok(read) = self.numbers.read(number.number.as_str()) else { return Vec::new() };
-        let spellings = self.numbers.spellings(&read.number).into_iter();
+        let reader = view.reader(&self.numbers);
+        let Ok(read) = reader.read(number.number.as_str()) else { return Vec::new() };
+        let spellings = reader.spellings(&read.number).into_iter();
         let names = spellings.chain([read.number.expose().to_owned()]);
         let names = names.filter_map(|text| text.parse().ok()).filter(|it| *it != number.number);
         let rows = names.filter_map(|name| view.machine.queue().numbers().get(&name));

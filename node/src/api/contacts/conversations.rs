@@ -14,8 +14,7 @@ use tandem_proto::api::v1::{
     self as api, ConversationReply, ConversationRequest, ThirdPartyRequest,
     third_party_request::Target as Named,
 };
-use tandem_routing::name::{CallerNumber, Name};
-use tandem_sip::numbering::NumberPlan;
+use tandem_routing::entity::ContactState;
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -30,13 +29,13 @@ type Answer = Result<Response<ConversationReply>, Status>;
 impl Conversations for Api {
     async fn transfer(&self, request: Request<ThirdPartyRequest>) -> Answer {
         let asked = request.into_inner();
-        let (asked, target) = split(asked, &self.numbers)?;
+        let (asked, target) = self.split(asked).await?;
         self.converse(asked, target.map_or(AgentRequest::Complete, AgentRequest::Transfer)).await
     }
 
     async fn consult(&self, request: Request<ThirdPartyRequest>) -> Answer {
         let asked = request.into_inner();
-        let (asked, target) = split(asked, &self.numbers)?;
+        let (asked, target) = self.split(asked).await?;
         let target = target.ok_or_else(|| {
             Status::invalid_argument("say whom to consult: agent, queue or number")
         })?;
@@ -102,31 +101,50 @@ impl Api {
         self.propose(Command::Converse { contact, ask }, asked.idempotency_key).await?;
         Ok(Response::new(ConversationReply {}))
     }
-}
 
-/// A request's target, and the rest of it.
-fn split(
-    asked: ThirdPartyRequest,
-    numbers: &NumberPlan,
-) -> Result<(ConversationRequest, Option<Target>), Status> {
-    let ThirdPartyRequest { id, target, idempotency_key, tenant } = asked;
-    let read = |target| match target {
-        Named::Agent(agent) => name("agent", &agent).map(Target::Agent),
-        Named::Queue(queue) => name("queue", &queue).map(Target::Queue),
-        Named::Number(text) => dialled(&text, numbers),
-    };
-    Ok((ConversationRequest { id, idempotency_key, tenant }, target.map(read).transpose()?))
-}
+    /// A request's target, and the rest of it.
+    async fn split(
+        &self,
+        asked: ThirdPartyRequest,
+    ) -> Result<(ConversationRequest, Option<Target>), Status> {
+        let ThirdPartyRequest { id, target, idempotency_key, tenant } = asked;
+        let target = match target {
+            Some(Named::Agent(agent)) => Some(Target::Agent(name("agent", &agent)?)),
+            Some(Named::Queue(queue)) => Some(Target::Queue(name("queue", &queue)?)),
+            Some(Named::Number(text)) => {
+                Some(self.dialled_for(&tenant, contact_id(&id)?, &text).await?)
+            }
+            None => None,
+        };
+        Ok((ConversationRequest { id, idempotency_key, tenant }, target))
+    }
 
-/// A number as a phone would dial it.
-pub(in crate::api) fn dialled(text: &str, numbers: &NumberPlan) -> Result<Target, Status> {
-    let number = match numbers.read(text) {
-        Ok(read) => CallerNumber::new(read.number.expose()),
-        // A number of the center may be any name.
-        Err(_) if text.parse::<Name>().is_ok() => CallerNumber::default(),
-        Err(error) => return Err(Status::invalid_argument(format!("number {error}"))),
-    };
-    Ok(Target::Dialled { text: CallerNumber::new(text), number })
+    /// A number as the phone of the contact's agent would dial it.
+    async fn dialled_for(
+        &self,
+        tenant: &str,
+        contact: ContactId,
+        text: &str,
+    ) -> Result<Target, Status> {
+        let read = |view: View<'_>| {
+            let state = view.machine.queue();
+            let agent = match state
+                .contacts()
+                .get(&contact)
+                .filter(|row| row.tenant == view.tenant)
+                .map(|row| &row.state)
+            {
+                Some(ContactState::Connected { agent, .. }) => state.agents().get(agent),
+                _ => None,
+            };
+            let target = view.dialled(&self.numbers, agent, text)?.target;
+            Ok((view.tenant, view.outside_number(agent, &target), target))
+        };
+        let (_, (tenant, outside, target)) =
+            self.look(tenant, api::Consistency::Linearizable.into(), read).await?;
+        self.screen(tenant, outside.as_ref()).await?;
+        Ok(target)
+    }
 }
 
 impl View<'_> {
@@ -170,29 +188,5 @@ impl View<'_> {
             queue: waits.map(|waiting| self.queue_name(waiting.queue)).unwrap_or_default(),
             party_state: party_state.to_owned(),
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    // Goal: an outside number reaches the log in international form, however it was written, because the queue's
-    // prefixes are compared with that. An agent's number stays as it was typed.
-    #[test]
-    fn numbers_go_by_the_number_plan() {
-        let plan = NumberPlan { country: Some("49".into()), ..NumberPlan::default() };
-        for (typed, expected) in [
-            ("030 1234567", "+49301234567"),
-            ("0044 20 7946 0893", "+442079460893"),
-            ("1001", "1001"),
-            ("hotline", ""),
-        ] {
-            let (text, number) = (CallerNumber::new(typed), CallerNumber::new(expected));
-            assert_eq!(dialled(typed, &plan).unwrap(), Target::Dialled { text, number }, "{typed}");
-        }
-        for bad in ["", "who knows"] {
-            assert_eq!(dialled(bad, &plan).unwrap_err().code(), tonic::Code::InvalidArgument);
-        }
     }
 }

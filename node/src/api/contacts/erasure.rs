@@ -27,10 +27,19 @@ const LOOK_WITHIN: Duration = Duration::from_secs(3);
 
 impl Api {
     /// The forms in which a caller may be stored: carriers differ, and `[sip] country` may have been set since.
-    pub(in crate::api) fn spellings_of(&self, caller: &str) -> Result<Vec<CallerNumber>, Status> {
+    pub(in crate::api) async fn spellings_of(
+        &self,
+        tenant: &str,
+        caller: &str,
+    ) -> Result<Vec<CallerNumber>, Status> {
         let mut all = BTreeSet::from([caller.trim().to_owned()]);
-        if let Ok(read) = self.numbers.read(caller) {
-            all.extend(self.numbers.spellings(&read.number));
+        let reader = self.reader(tenant).await?;
+        if let Ok(read) = reader.read(caller) {
+            all.extend(
+                [&reader, &self.numbers]
+                    .into_iter()
+                    .flat_map(|reader| reader.spellings(&read.number)),
+            );
             all.insert(read.number.expose().to_owned());
         }
         let fitting = all
@@ -50,7 +59,7 @@ impl Api {
         &self,
         asked: api::EraseCallerRequest,
     ) -> Result<api::EraseCallerReply, Status> {
-        let spellings = self.spellings_of(&asked.caller)?;
+        let spellings = self.spellings_of(&asked.tenant, &asked.caller).await?;
         let (mut contacts, mut visits, mut listed) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
         let (mut live, mut lists) = (BTreeSet::new(), BTreeSet::new());
         let find = |view: View<'_>, look: &Look| {

@@ -19,6 +19,7 @@ use tandem_cluster::{
     machine::{Machine, history_key},
     visits::VisitState,
 };
+use tandem_numbers::Reader;
 use tandem_proto::api::v1::{
     self as api, AddContactReply, AddContactRequest, AnswerContactReply, AnswerContactRequest,
     AsOf, CallBackReply, CallBackRequest, Callback, Contact, ContactPlacedReply, EndContactReply,
@@ -34,7 +35,6 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     time::{ClusterTime, Millis},
 };
-use tandem_sip::numbering::NumberPlan;
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -405,7 +405,7 @@ impl Contacts for Api {
         let contact = contact_id(&asked.id)?;
         self.must_be_own(&asked.tenant, contact).await?;
         // As it is written, which is how the trunk dials it.
-        let to = (!asked.to.is_empty()).then(|| NumberPlan::default().read(&asked.to)).transpose();
+        let to = (!asked.to.is_empty()).then(|| Reader::default().read(&asked.to)).transpose();
         let to = to.map_err(|error| Status::invalid_argument(format!("to {error}")))?;
         let to = to.map(|read| CallerNumber::new(read.number.expose()));
         self.change(Command::CallBack { contact, to }, asked.idempotency_key).await?;

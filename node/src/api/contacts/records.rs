@@ -265,9 +265,10 @@ impl Api {
                     )
                 })
                 .transpose()?,
-            spellings: (!asked.caller.is_empty())
-                .then(|| self.spellings_of(&asked.caller))
-                .transpose()?,
+            spellings: match asked.caller.as_str() {
+                "" => None,
+                caller => Some(self.spellings_of(&asked.tenant, caller).await?),
+            },
             numbers: asked.caller_numbers(),
         };
         if wanted.spellings.is_some() || wanted.numbers == api::CallerNumbers::Shown {

@@ -1,7 +1,9 @@
 //! `Dialling`: agents' own calls, promised callbacks, and the list of emergency calls.
 
 mod abandoned;
+pub(super) mod concerns;
 pub(crate) mod emergencies;
+mod numbers;
 mod verdict;
 
 use tandem_cluster::{
@@ -14,13 +16,9 @@ use tandem_routing::{
 };
 use tonic::{Request, Response, Status};
 
+use self::concerns::Surroundings;
 use super::{
-    Api,
-    contacts::{contact_id, conversations::dialled},
-    desk::find,
-    name, name_if_any,
-    read::View,
-    tenancy::no_contact,
+    Api, contacts::contact_id, desk::find, name, name_if_any, read::View, tenancy::no_contact,
 };
 use crate::{access::notes::Refused, rpc::dialling_server::Dialling};
 
@@ -34,17 +32,13 @@ impl Dialling for Api {
         let (agent, mut queue) =
             (name("agent", &asked.agent)?, name_if_any("queue", &asked.queue)?);
         let target = match asked.target {
-            Some(Asked::Number(text)) => {
-                self.look(&asked.tenant, 0, |view| verdict::refuse_emergency(view, &agent, &text))
-                    .await?;
-                dialled(&text, &self.numbers)?
-            }
+            Some(Asked::Number(text)) => self.target_of_click(&asked.tenant, &agent, &text).await?,
             Some(Asked::ToAgent(colleague)) => Target::Agent(name("to_agent", &colleague)?),
             Some(Asked::ToQueue(queue)) => Target::Queue(name("to_queue", &queue)?),
             Some(Asked::Contact(id)) => {
                 let (caller, of_contact) = self.caller_of(&asked.tenant, &id, Some(&agent)).await?;
                 queue = queue.or(of_contact);
-                dialled(caller.expose(), &self.numbers)?
+                self.target_of_click(&asked.tenant, &agent, caller.expose()).await?
             }
             None => {
                 return Err(Status::invalid_argument(
@@ -69,11 +63,19 @@ impl Dialling for Api {
     async fn test(&self, request: Request<api::DialTestRequest>) -> Answer<api::DialTestReply> {
         let asked = request.into_inner();
         let (agent, queue) = (name("agent", &asked.agent)?, name_if_any("queue", &asked.queue)?);
-        let target = dialled(&asked.number, &self.numbers)?;
         let judge = |view: View<'_>| {
-            Ok(verdict::of(view, find(view, &agent)?, queue.as_ref(), (&asked.number, &target)))
+            let agent = find(view, &agent)?;
+            let dialled = view.dialled(&self.numbers, Some(agent), &asked.number)?;
+            let outside = view.outside_number(Some(agent), &dialled.target);
+            Ok((verdict::of(view, agent, queue.as_ref(), &dialled), view.tenant, outside))
         };
-        let (as_of, reply) = self.look(&asked.tenant, asked.consistency, judge).await?;
+        let (as_of, (mut reply, tenant, outside)) =
+            self.look(&asked.tenant, asked.consistency, judge).await?;
+        if reply.verdict == "outside"
+            && let Err(barred) = self.screen(tenant, outside.as_ref()).await
+        {
+            reply = verdict::refused(reply, barred.message().to_owned());
+        }
         Ok(Response::new(api::DialTestReply { as_of: Some(as_of), ..reply }))
     }
 
@@ -101,18 +103,16 @@ impl Dialling for Api {
                 return Err(Status::invalid_argument("say whom to call back: number or contact"));
             }
         };
-        let read = self
-            .numbers
-            .read(&written)
-            .map_err(|error| Status::invalid_argument(format!("number {error}")))?;
-        let (number, due) = (CallerNumber::new(read.number.expose()), UtcMillis(asked.due_utc_ms));
-        let command = OutgoingCommand::Promise {
-            tenant: self.tenant(&asked.tenant).await?,
-            agent,
-            queue,
-            number,
-            due,
+        let read = |view: View<'_>| {
+            let agent = agent.as_ref().map(|name| find(view, name)).transpose()?;
+            let read = view.dialled(&self.numbers, agent, &written)?.reading;
+            let read = read.map_err(|error| Status::invalid_argument(format!("number {error}")))?;
+            Ok((view.tenant, CallerNumber::new(read.number.expose())))
         };
+        let (_, (tenant, number)) = self.look(&asked.tenant, 0, read).await?;
+        self.screen(tenant, Some(&number)).await?;
+        let due = UtcMillis(asked.due_utc_ms);
+        let command = OutgoingCommand::Promise { tenant, agent, queue, number, due };
         match self.propose(command.into(), asked.idempotency_key).await? {
             Reply::Promised(id) => Ok(Response::new(api::PromiseReply { id: id.0 })),
             other => Err(unexpected(&other)),
@@ -166,15 +166,40 @@ impl Dialling for Api {
         let asked = request.into_inner();
         let list = |view: View<'_>| {
             let own = view.machine.emergency_calls().iter().filter(|row| row.tenant == view.tenant);
-            Ok(own.map(emergencies::shown).collect::<Vec<_>>())
+            let warnings = Surroundings::of(view.machine, &self.numbers)
+                .of_emergencies(view.machine.queue(), view.tenant);
+            Ok((own.map(emergencies::shown).collect::<Vec<_>>(), warnings))
         };
-        let (as_of, mut calls) = self.look(&asked.tenant, asked.consistency, list).await?;
+        let (as_of, (mut calls, warnings)) =
+            self.look(&asked.tenant, asked.consistency, list).await?;
         calls.reverse();
-        Ok(Response::new(api::ListEmergencyCallsReply { as_of: Some(as_of), calls }))
+        Ok(Response::new(api::ListEmergencyCallsReply { as_of: Some(as_of), calls, warnings }))
     }
 }
 
 impl Api {
+    /// A click needs the log and a phone that rings, and an emergency call must depend on neither.
+    async fn target_of_click(
+        &self,
+        tenant: &str,
+        agent: &Name,
+        text: &str,
+    ) -> Result<Target, Status> {
+        let read = |view: View<'_>| {
+            let agent = Some(find(view, agent)?);
+            let dialled = view.dialled(&self.numbers, agent, text)?;
+            if dialled.help.is_some() {
+                return Err(Status::failed_precondition(
+                    "this is an emergency number, and nobody was called; dial it at the phone",
+                ));
+            }
+            Ok((view.tenant, view.outside_number(agent, &dialled.target), dialled.target))
+        };
+        let (_, (tenant, outside, target)) = self.look(tenant, 0, read).await?;
+        self.screen(tenant, outside.as_ref()).await?;
+        Ok(target)
+    }
+
     /// The caller of a live or ended contact, and its queue if the agent serves it. Their phone will display the number, so
     /// an agent reaches only the callers whom they could have been offered, or have had.
     async fn caller_of(

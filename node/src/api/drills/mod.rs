@@ -15,7 +15,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Api, center::queues::called, change::refusal, name, name_if_any};
 use crate::{
-    drills::{alone::standby_at, callers, choices::Choices, readiness::Survey, words},
+    drills::{callers, choices::Choices, readiness::Survey, words},
     rpc::drills_server::Drills,
 };
 
@@ -135,8 +135,7 @@ impl Drills for Api {
         let lease_ms = self.membership.config().cluster.lease_ms;
         let settle = |machine: &Machine| {
             let cast = |step: Step| {
-                let notice =
-                    words::notice(&step, lease_ms, standby_at(machine, step.site.as_ref()));
+                let notice = words::notice(machine, &step, lease_ms);
                 (machine.cast_of(&step), machine.runner_of(&step), notice, step)
             };
             let steps = machine

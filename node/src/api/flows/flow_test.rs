@@ -7,6 +7,7 @@ use tandem_cluster::{
     visits::ANNOUNCEMENT_PROMPT,
 };
 use tandem_flow::{speech::Language, trail::Mark};
+use tandem_numbers::Reader;
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
 use tandem_routing::{
     entity::Calendar,
@@ -15,7 +16,6 @@ use tandem_routing::{
     state::Rows,
     time::UtcMillis,
 };
-use tandem_sip::numbering::NumberPlan;
 use tonic::Status;
 
 use crate::{
@@ -63,7 +63,7 @@ pub(crate) struct FlowTest {
 impl FlowTest {
     pub(crate) fn asked(
         asked: &api::TestFlowRequest,
-        plan: &NumberPlan,
+        plan: &Reader,
         now: UtcMillis,
     ) -> Result<Self, Status> {
         let keys: VecDeque<char> = asked.keys.chars().filter(|key| *key != ' ').collect();

@@ -68,7 +68,7 @@ impl Flows for Api {
     ) -> Result<Response<api::FlowTest>, Status> {
         let asked = request.into_inner();
         let now = self.core()?.utc();
-        let test = FlowTest::asked(&asked, &self.numbers, now)?;
+        let test = FlowTest::asked(&asked, &self.reader(&asked.tenant).await?, now)?;
         let (sources, bounds) = (sources(asked.documents)?, self.bounds()?);
         if !sources.is_empty() {
             self.tenant_of_documents(&asked.tenant).await?;

@@ -21,8 +21,8 @@ use tandem_cluster::{
     seal::ClusterKey,
 };
 use tandem_common::identity::{PeerIdentity, Role as CertificateRole};
+use tandem_numbers::Reader;
 use tandem_proto::api::v1::access::Scope;
-use tandem_sip::numbering::NumberPlan;
 use tonic::Status;
 
 use super::{Api, events::Streams, live::Live, webhooks};
@@ -60,7 +60,7 @@ pub(crate) struct Gate {
     pub(super) recordings: Arc<recordings::Store>,
     pub(super) key: ClusterKey,
     pub(super) realm: String,
-    pub(super) numbers: NumberPlan,
+    pub(super) numbers: Reader,
     pub(super) outbound: outbound::Client,
     pub(super) streams: Streams,
     pub(super) live: Live,

@@ -37,7 +37,11 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
             DOCUMENTS_MESSAGE_BYTES_MAX
         }
         "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
-        "Callers.Change" | "Callers.Check" | "Rebalance.Preview" | "Rebalance.Apply"
+        "Callers.Change"
+        | "Callers.Check"
+        | "Callers.LoadRegister"
+        | "Rebalance.Preview"
+        | "Rebalance.Apply"
         | "Rebalance.Forecast" => LIST_MESSAGE_BYTES_MAX,
         _ if rule.is_open() => SIGN_IN_BYTES_MAX,
         _ => CHANGE_MESSAGE_BYTES_MAX,

@@ -137,9 +137,10 @@ impl Api {
             },
             queue: name_if_any("queue", &asked.queue)?,
             agent: name_if_any("agent", &asked.agent)?,
-            spellings: (!asked.caller.is_empty())
-                .then(|| self.spellings_of(&asked.caller))
-                .transpose()?,
+            spellings: match asked.caller.as_str() {
+                "" => None,
+                caller => Some(self.spellings_of(&asked.tenant, caller).await?),
+            },
             only_held: asked.held,
         };
         if wanted.spellings.is_some() {

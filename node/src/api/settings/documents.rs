@@ -20,6 +20,7 @@ use tonic::{Request, Response, Status};
 use crate::{
     access::notes::Refused,
     api::{Api, change::refusal, flows},
+    api::{center::callers, dialling::concerns::Surroundings},
     center_config::{
         self, Action, Change, NoPlan, Plan, Problem, Prompts, Prune, Source,
         nesting::{TABLES_MAX, TOKENS_MAX, hold_too_much},
@@ -77,6 +78,13 @@ impl Config for Api {
                 let vain = |command| center_config::warnings::vain_callbacks(command, can_call_out);
                 let vain = plan.commands.iter().filter_map(vain);
                 plan.warnings.extend(vain.map(|message| Problem { place: None, message }));
+                let (_, lists) =
+                    self.survey(&request.tenant, 0, callers::lists(&self.numbers)).await?;
+                let of_lists = lists
+                    .into_iter()
+                    .filter(|list| list.callers > 0)
+                    .flat_map(|list| list.warnings);
+                plan.warnings.extend(of_lists.map(|message| Problem { place: None, message }));
                 let (_, flows) = self.survey(&request.tenant, 0, flows::fates(&plan.flows)).await?;
                 api::ConfigPlan { flows, ..show_plan(&plan) }
             }
@@ -209,9 +217,13 @@ impl Api {
     ) -> Result<(api::AsOf, u64, bool, Result<Plan, NoPlan>), Status> {
         // What the leader would do now, as well as this node knows it.
         let consistency = api::Consistency::Linearizable.into();
-        let (as_of, found) = self
-            .read(consistency, |machine| snapshot(machine, asked.tenant, asked.version))
-            .await?;
+        let copy = |machine: &Machine| {
+            (
+                snapshot(machine, asked.tenant, asked.version),
+                Surroundings::of(machine, &self.numbers),
+            )
+        };
+        let (as_of, (found, around)) = self.read(consistency, copy).await?;
         let Snapshot { rows, prompts, version, kept, document } = found;
         let Asked { tenant, mut sources, prune, version: back_to } = asked;
         if let Some(back_to) = back_to {
@@ -223,7 +235,20 @@ impl Api {
         let made = aside(move || {
             let state = rows.into_state();
             center_config::check_bounds(&state, bounds.as_ref(), &sources)?;
-            center_config::plan(&state, &prompts, tenant, &sources, prune, now)
+            let (mut plan, after) =
+                center_config::plan_and_try(&state, &prompts, tenant, &sources, prune, now)?;
+            let problems = |texts: Vec<String>| {
+                texts
+                    .into_iter()
+                    .map(|message| Problem { place: None, message })
+                    .collect::<Vec<_>>()
+            };
+            let taken = around.check_plan((&state, &after), tenant);
+            if !taken.is_empty() {
+                return Err(NoPlan::Refused(problems(taken)));
+            }
+            plan.warnings.extend(problems(around.of_plan((&state, &after), tenant)));
+            Ok(plan)
         });
         Ok((as_of, version, kept, made.await?))
     }

@@ -7,6 +7,7 @@ use tandem_cluster::{
     ids::{ContactId, LegEpoch, LegId},
     visits::{EndedVisit, HeardSoFar, VisitEvent, VisitReport},
 };
+use tandem_numbers::Reader;
 use tandem_proto::api::v1::{self as api, test_flow_request::When};
 use tandem_routing::{
     command::{Command as QueueCommand, ListSpec},
@@ -14,7 +15,6 @@ use tandem_routing::{
     name::CallerNumber,
     time::UtcMillis,
 };
-use tandem_sip::numbering::NumberPlan;
 use tonic::{Code, Status};
 
 use crate::{
@@ -94,7 +94,7 @@ fn center() -> Log {
 }
 
 fn play(log: &Log, tenant: &str, asked: &api::TestFlowRequest) -> Result<api::FlowTest, Status> {
-    let test = FlowTest::asked(asked, &NumberPlan::default(), UtcMillis(MONDAY + 10 * HOUR))?;
+    let test = FlowTest::asked(asked, &Reader::default(), UtcMillis(MONDAY + 10 * HOUR))?;
     let (tenant, real) = (log.tenant(tenant), &log.machine);
     let rows = real.queue().rows_with_lists(tenant, &test.script.caller);
     test.play(TestCall::prepare(real, tenant), rows, Prompts::default())

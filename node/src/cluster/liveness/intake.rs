@@ -24,6 +24,8 @@ pub struct Intake {
     helped: AtomicBool,
     /// Whether call control has reached its limit of legs.
     full: AtomicBool,
+    /// Whether call control has an emergency call, of which the log may not know.
+    emergency: AtomicBool,
     questions: Mutex<BTreeMap<NodeId, Arc<Semaphore>>>,
 }
 
@@ -46,6 +48,14 @@ impl Intake {
     /// Records whether call control has reached its limit of legs.
     pub fn set_full(&self, full: bool) {
         self.full.store(full, Relaxed);
+    }
+
+    pub(crate) fn set_emergency_call(&self, has_one: bool) {
+        self.emergency.store(has_one, Relaxed);
+    }
+
+    pub(crate) fn has_emergency_call(&self) -> bool {
+        self.emergency.load(Relaxed)
     }
 
     pub(crate) fn is_open(&self) -> bool {

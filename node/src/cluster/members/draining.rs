@@ -9,9 +9,10 @@ use tandem_cluster::{
     ids::NodeId,
     machine::Machine,
     node::{Node, RelayRecord},
-    outgoing::emergency::{EmergencyCall, Progress},
+    outgoing::emergency::Progress,
 };
 use tandem_proto::{api::v1 as api, relay::v1::DescribeRequest};
+use tandem_routing::versions::RUNNING_EMERGENCIES_SINCE;
 use tonic::Status;
 
 use crate::{
@@ -48,12 +49,12 @@ pub(crate) async fn set(
         let command = core.attribute(origin, Command::SetDuty { node, duty: wanted });
         settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
     }
-    let (legs, relay) = core.store.read(|replica, _| has(&replica.0, node));
+    let (legs, emergency_calls, relay) = core.store.read(|replica, _| has(&replica.0, node));
     let sessions = match relay {
         Some(relay) => sessions_at(core, &relay).await,
         None => Some(0),
     };
-    Ok(api::DrainReply { node: node.0, duty: duty.into(), legs, sessions })
+    Ok(api::DrainReply { node: node.0, duty: duty.into(), legs, sessions, emergency_calls })
 }
 
 /// Whether the node is draining now; an error when the wanted duty is not allowed.
@@ -73,15 +74,21 @@ fn judge(machine: &Machine, node: NodeId, wanted: DutySpec) -> Result<bool, Stat
     Ok(row.is_draining())
 }
 
-fn has(machine: &Machine, node: NodeId) -> (u64, Option<RelayRecord>) {
-    let Some(row) = machine.nodes().get(&node) else { return (0, None) };
+/// A node's legs, its emergency calls among them, and its relay.
+fn has(machine: &Machine, node: NodeId) -> (u64, u64, Option<RelayRecord>) {
+    let Some(row) = machine.nodes().get(&node) else { return (0, 0, None) };
     let legs = machine.legs_owned_by(Owner { node, epoch: row.epoch }).count();
-    // No other node could take an emergency call over.
-    let runs_here = |call: &&EmergencyCall| {
-        call.node == node && !matches!(call.progress, Progress::Ended { .. })
+    // A drain leaves them alone, because a peer may refuse another node.
+    let emergencies = if machine.header().machine_version >= RUNNING_EMERGENCIES_SINCE {
+        let running = machine.running_emergencies().iter();
+        running.filter(|call| call.legs().any(|leg| leg.owner.node == node)).count()
+    } else {
+        let listed = machine.emergency_calls().iter();
+        listed
+            .filter(|call| call.node == node && !matches!(call.progress, Progress::Ended { .. }))
+            .count()
     };
-    let emergencies = machine.emergency_calls().iter().filter(runs_here).count();
-    ((legs + 2 * emergencies) as u64, row.relay.clone())
+    ((legs + 2 * emergencies) as u64, emergencies as u64, row.relay.clone())
 }
 
 /// The number of audio sessions on a relay; `None` when it does not answer.

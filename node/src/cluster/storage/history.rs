@@ -14,6 +14,7 @@ use tandem_cluster::{
     history::{EndedContact, outcome::Outcome},
     ids::{ContactId, DiskId, NodeId, SiteId},
     machine::Machine,
+    outgoing::registers::Block,
     recording::catalog::{self, Fact},
     visits::EndedVisit,
 };
@@ -40,6 +41,8 @@ const CHECK_SELDOM: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_millis(10);
 /// How long one page may take.
 const PAGE_WITHIN: Duration = Duration::from_secs(10);
+/// The same if a call waits for it.
+const ROW_WITHIN: Duration = Duration::from_secs(1);
 /// Rows per read, and reads per page. Rows older than the gap are read but not sent.
 const ROWS_READ: usize = 500;
 const READS_PER_PAGE: usize = 20;
@@ -136,6 +139,9 @@ pub(crate) async fn page(
                 }
                 None if Place::begins_of(GROUP, &key).is_some() => {
                     block::closed_at(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
+                }
+                None if Block::register_of(GROUP, &key).is_some() => {
+                    Block::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
                 }
                 None if has_merge && is_born_alone(&key) => true,
                 None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),
@@ -236,11 +242,6 @@ async fn pull(
     let through = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
     let mut after = bytes::Bytes::new();
     let mut had = Had::Everything;
-    let record = core.record(node).ok_or_else(|| Status::unavailable("it is no member"))?;
-    // Keep this traffic off the connection for commands and leases.
-    let channel = core.peers.channel(record.raft_address(), Purpose::Snapshot);
-    let channel = channel.map_err(|error| Status::unavailable(error.to_string()))?;
-    let (mut client, disk) = (PeerClient::new(channel), DiskId(record.disk().0));
     loop {
         let message = wire::HistoryRequest {
             after,
@@ -248,9 +249,7 @@ async fn pull(
             audit_since_ms: audit_since.0,
             through,
         };
-        let asking = client.history(core.signed(node, disk, message));
-        let reply = tokio::time::timeout(PAGE_WITHIN, asking).await;
-        let reply = reply.map_err(|_| Status::deadline_exceeded("no page in time"))??.into_inner();
+        let reply = ask(core, node, message, PAGE_WITHIN).await?;
         let rows: Vec<Row> =
             reply.rows.into_iter().map(|row| (row.key.into(), row.value.into())).collect();
         if !rows.is_empty() {
@@ -266,4 +265,31 @@ async fn pull(
         after = reply.last;
         tokio::time::sleep(PAUSE).await;
     }
+}
+
+/// The first row behind a key in another node's history.
+pub(super) async fn first_row_at(
+    core: &Core,
+    node: NodeId,
+    after: Vec<u8>,
+) -> Result<Option<Row>, Status> {
+    let message = wire::HistoryRequest { after: after.into(), ..<_>::default() };
+    let reply = ask(core, node, message, ROW_WITHIN).await?;
+    Ok(reply.rows.into_iter().next().map(|row| (row.key.into(), row.value.into())))
+}
+
+async fn ask(
+    core: &Core,
+    node: NodeId,
+    message: wire::HistoryRequest,
+    within: Duration,
+) -> Result<wire::HistoryReply, Status> {
+    let record = core.record(node).ok_or_else(|| Status::unavailable("it is no member"))?;
+    // Keep this traffic off the connection for commands and leases.
+    let channel = core.peers.channel(record.raft_address(), Purpose::Snapshot);
+    let mut client =
+        PeerClient::new(channel.map_err(|error| Status::unavailable(error.to_string()))?);
+    let asking = client.history(core.signed(node, DiskId(record.disk().0), message));
+    let reply = tokio::time::timeout(within, asking).await;
+    Ok(reply.map_err(|_| Status::deadline_exceeded("no page in time"))??.into_inner())
 }

@@ -6,6 +6,7 @@ mod erasing;
 pub(crate) mod figures;
 pub(crate) mod history;
 pub(crate) mod lanes;
+pub(crate) mod registers;
 pub(super) mod retention;
 pub(super) mod scrub;
 pub(super) mod snapshots;

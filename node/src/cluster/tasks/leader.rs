@@ -6,6 +6,7 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use tandem_callcontrol::dialling::ranges_due;
 use tandem_cluster::{
     command::Command,
     leader::{Clocks, Due, Interruptions, Leader, QuorumContact},
@@ -59,6 +60,9 @@ pub(crate) async fn run(core: Arc<Core>) {
             > Duration::from_millis(core.config.lease_ms);
         if leader.is_settled(now) {
             if let Some(command) = calendars.next_command(&core, now) {
+                propose(&core, command).await;
+            }
+            if let Some(command) = core.store.read(|replica, _| ranges_due(&replica.0)) {
                 propose(&core, command).await;
             }
             let unfinished = removal::unfinished(&core);

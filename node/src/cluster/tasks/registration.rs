@@ -104,6 +104,11 @@ fn call_control_hangs() -> Exit {
 /// Tells the cluster that this node stops, so that nobody waits for its lease to expire.
 pub(crate) async fn stop(core: &Core) {
     journal::stops();
+    if core.intake.has_emergency_call() {
+        tracing::error!(
+            "this node stops during an emergency call; another node takes it over if it reaches both ends"
+        );
+    }
     // An election would cost everybody a second.
     if tokio::time::timeout(HAND_OVER_WITHIN, leadership::leave(core)).await.is_err() {
         tracing::warn!("leadership was not taken over in time");

@@ -270,6 +270,17 @@ impl Play {
     /// A phone at this address dials a URI at a node, and answers the challenge. Returns the final response, which it has
     /// acknowledged.
     pub fn dial_uri(&mut self, (phone, from): (&str, SocketAddr), node: u64, uri: &str) -> Msg {
+        self.dial_with((phone, from), node, uri, (&[], &sdp(&from.to_string())))
+    }
+
+    /// The same with these headers and this body.
+    pub fn dial_with(
+        &mut self,
+        (phone, from): (&str, SocketAddr),
+        node: u64,
+        uri: &str,
+        (headers, body): (&[(&str, &str)], &str),
+    ) -> Msg {
         let mut invite = |extra: &[(&str, &str)]| {
             self.calls += 1;
             let mut call = Call {
@@ -281,7 +292,7 @@ impl Play {
                 id: format!("call-{}", self.calls),
                 cseq: 0,
             };
-            call.send(self, "INVITE", extra, &sdp(&from.to_string()));
+            call.send(self, "INVITE", &[headers, extra].concat(), body);
             let is_final = |sent: &Sent| sent.msg.call_id() == call.id && sent.msg.status() >= 200;
             self.until(5_000, uri, |play| play.waiting.iter().any(is_final));
             let response = self.waiting.remove(self.waiting.iter().position(is_final).unwrap()).msg;
@@ -352,7 +363,7 @@ impl Call {
         response
     }
 
-    fn send(&mut self, play: &mut Play, method: &str, extra: &[(&str, &str)], body: &str) {
+    pub fn send(&mut self, play: &mut Play, method: &str, extra: &[(&str, &str)], body: &str) {
         // ACK and CANCEL belong to the first request.
         let is_new = !["ACK", "CANCEL"].contains(&method);
         self.cseq += u32::from(is_new);

@@ -13,6 +13,7 @@ mod drills;
 mod encryption;
 mod history;
 mod kept;
+mod numbers;
 mod outgoing;
 mod prompts;
 mod recording;

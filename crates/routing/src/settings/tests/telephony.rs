@@ -141,6 +141,7 @@ fn rules_read_extras_with_their_defaults() {
                             agent: None,
                         },
                         &crate::name::CallerNumber::new(number),
+                        crate::number_class::NumberRanges::first(),
                     )
                     .is_ok()
             }),

@@ -82,6 +82,7 @@ impl Notation {
                 Shape::Name(_) => "NAME",
                 Shape::Written(Syntax::Prompt) => "PROMPT",
                 Shape::Written(Syntax::Language) => "LANGUAGE",
+                Shape::Written(Syntax::Region) => "REGION",
                 Shape::Written(Syntax::Digits) => "DIGITS",
                 Shape::Written(Syntax::Prefix) => "PREFIX",
                 Shape::Written(Syntax::Number) => "NUMBER",
@@ -217,6 +218,10 @@ fn read(shape: &Shape, text: &str) -> Result<Value, Unread> {
             }
             Value::Whole(ms)
         }
+        Shape::Written(Syntax::Region) => tandem_numbers::Plan::named(text)
+            .map_err(|error| Unread::Because(error.to_string()))?
+            .region
+            .into(),
         Shape::List(of, ..) => Value::List(vec![read(of, text)?]),
         Shape::Map(_, of, _) => {
             let (key, rest) = text.split_once('=').ok_or(Unread::Form)?;

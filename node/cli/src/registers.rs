@@ -1,0 +1,124 @@
+//! `tandem callers load`: a regulator's register becomes part of a list.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use jiff::{Timestamp, civil::Date, tz::TimeZone};
+use tandem_cluster::limits::REGISTER_PART_NUMBERS_MAX;
+use tandem_node::rpc::callers_client::CallersClient;
+use tandem_numbers::{Plan, Reader};
+use tandem_proto::api::v1::{self as api, load_register_request::Step};
+
+use super::{
+    CliError,
+    connect::Session,
+    output,
+    register_files::{self, Unreadable},
+};
+
+#[derive(Debug, Args)]
+pub(super) struct Load {
+    /// Name of the list.
+    list: String,
+    /// The register's files, or "-" for standard input. A line has one number, an area code and a number, or a row of a
+    /// table.
+    #[arg(required = true)]
+    files: Vec<PathBuf>,
+    /// Country by whose rules numbers without + are read, as DE [default: the tenant's dial region].
+    #[arg(long, value_name = "REGION", value_parser = region)]
+    dial_region: Option<&'static Plan>,
+    /// Day on which the regulator issued it, as 2027-01-04 [default: today].
+    #[arg(long, value_name = "DATE", value_parser = date)]
+    date: Option<Date>,
+    /// Keep what was loaded into this list before. Without it, these files replace that.
+    #[arg(long)]
+    add: bool,
+    /// Leave out the lines that have no number, and say how many. Without it, such a line stops the load.
+    #[arg(long)]
+    skip_unreadable: bool,
+}
+
+fn region(text: &str) -> Result<&'static Plan, String> {
+    tandem_numbers::Plan::named(text).map_err(|error| error.to_string())
+}
+
+fn date(text: &str) -> Result<Date, String> {
+    text.trim()
+        .parse()
+        .map_err(|_| "write the year, the month and the day, as 2027-01-04".to_owned())
+}
+
+impl Load {
+    /// For a file that is too long for `callers add`.
+    pub(super) fn adding(list: String, file: PathBuf) -> Self {
+        Self {
+            list,
+            files: vec![file],
+            dial_region: None,
+            date: None,
+            add: true,
+            skip_unreadable: false,
+        }
+    }
+
+    /// All files are read before anything is sent. The earlier load protects until this one is whole.
+    pub(super) async fn run(self, session: &Session) -> Result<api::LoadRegisterReply, CliError> {
+        let known = super::callers::known_lists(session).await?;
+        let reader = Reader {
+            plan: self.dial_region.or(Plan::of_region(&known.dial_region)),
+            ..Reader::default()
+        };
+        let unreadable =
+            if self.skip_unreadable { Unreadable::IsSkipped } else { Unreadable::Stops };
+        let numbers = register_files::read(&self.files, &reader, unreadable)?;
+        let date =
+            self.date.unwrap_or_else(|| TimeZone::system().to_datetime(Timestamp::now()).date());
+        let midnight = TimeZone::UTC.to_timestamp(date.to_datetime(jiff::civil::Time::midnight()));
+        let date_utc_ms = midnight.ok().and_then(|at| u64::try_from(at.as_millisecond()).ok());
+        let date_utc_ms = date_utc_ms
+            .ok_or_else(|| CliError::Local("--date is before 1970; check its year".to_owned()))?;
+        let step = async |load, step, key: &str| {
+            let (tenant, idempotency_key) = (session.tenant(), format!("{}/{key}", session.key()));
+            let request =
+                api::LoadRegisterRequest { tenant, idempotency_key, load, step: Some(step) };
+            session.change(&request, CallersClient::load_register).await
+        };
+        let begun = step(
+            0,
+            Step::Begin(api::RegisterBegin { list: self.list.clone(), date_utc_ms }),
+            "begin",
+        )
+        .await?;
+        let mut after = 0;
+        for part in numbers.chunks(REGISTER_PART_NUMBERS_MAX) {
+            let sent = step(
+                begun.load,
+                Step::Part(api::RegisterPart { after, numbers: part.to_vec() }),
+                "part",
+            )
+            .await;
+            sent.inspect_err(|_| {
+                output::say(
+                    "the load has broken off, and the list is as before: repeat the command",
+                )
+            })?;
+            after = part.last().copied().unwrap_or(after);
+        }
+        let reply = step(
+            begun.load,
+            Step::Finish(api::RegisterFinish { keep_earlier: self.add }),
+            "finish",
+        )
+        .await?;
+        output::say(&format!("{} numbers of {date} are loaded into {}", numbers.len(), self.list));
+        if !known.lists.iter().any(|list| list.name == self.list && list.do_not_call) {
+            let tenant = Some(session.tenant()).filter(|name| !name.is_empty());
+            output::say(&format!(
+                "they protect nobody until you run `tandem tenant set {} --do-not-call-list +{}`",
+                tenant.as_deref().unwrap_or("default"),
+                self.list
+            ));
+        }
+        Ok(reply)
+    }
+}

@@ -1,0 +1,106 @@
+//! Looks numbers up in the registers on this node's disk, and deletes the blocks of registers that are gone.
+
+use tandem_callcontrol::io::Screening;
+use tandem_cluster::{
+    ids::{Ordinal, TenantId},
+    outgoing::registers::Block,
+};
+use tandem_raft_store::StoreError;
+use tandem_routing::name::CallerNumber;
+
+use super::{GROUP, Store, first_in, history, read_aside};
+use crate::cluster::consensus::Core;
+
+/// Whether a tenant's registers bar a number. A node that is still fetching its history asks the others.
+pub(crate) async fn screen(core: &Core, tenant: TenantId, number: &CallerNumber) -> Screening {
+    let (registers, numbers) = core.view(|replica, _| {
+        let registers = replica.0.registers_in_force(tenant).into_iter();
+        (
+            registers.map(|row| (row.id, row.list.clone())).collect::<Vec<_>>(),
+            replica.0.registered_as(number),
+        )
+    });
+    for (register, list) in registers {
+        for number in &numbers {
+            match has(core, register, *number).await {
+                Some(true) => return Screening::Listed(list),
+                Some(false) => {}
+                None => return Screening::Unknown,
+            }
+        }
+    }
+    Screening::Free
+}
+
+async fn has(core: &Core, register: Ordinal, number: u64) -> Option<bool> {
+    if let Some(found) = on_disk(&core.store, register, number).await {
+        return Some(found);
+    }
+    // The last blocks of a load may still be on their way to the disk.
+    if core.store.settle_history().await.is_ok()
+        && let Some(found) = on_disk(&core.store, register, number).await
+    {
+        return Some(found);
+    }
+    let after = Block::key(GROUP, register, number.saturating_sub(1));
+    for node in core.others() {
+        match history::first_row_at(core, node, after.clone()).await {
+            Ok(Some((key, value)))
+                if let Some(found) = block_has(register, number, &key, &value) =>
+            {
+                return Some(found);
+            }
+            Ok(_) => {}
+            Err(error) => {
+                tracing::debug!(%node, %error, "a node did not give a block of a register")
+            }
+        }
+    }
+    None
+}
+
+fn block_has(register: Ordinal, number: u64, key: &[u8], value: &[u8]) -> Option<bool> {
+    if Block::register_of(GROUP, key) == Some(register) {
+        Block::read(value)?.has(number)
+    } else {
+        None
+    }
+}
+
+/// A call waits for this, so it does not go to the threads that give way.
+async fn on_disk(store: &Store, register: Ordinal, number: u64) -> Option<bool> {
+    let (store, range) = (store.clone(), [Block::key(GROUP, register, number), behind(register)]);
+    let read = move || {
+        first_in(&store, (&range[0], &range[1]), |key, value| {
+            block_has(register, number, key, value)
+        })
+    };
+    // The store reports its own failures.
+    tokio::task::spawn_blocking(read).await.ok()?.ok()?
+}
+
+fn behind(register: Ordinal) -> Vec<u8> {
+    Block::key(GROUP, Ordinal(register.0.saturating_add(1)), 0)
+}
+
+/// A lone site's copy may still go by a register that the cluster has replaced, so nothing is deleted meanwhile.
+pub(super) async fn drop_unused(core: &Core) -> Result<(), StoreError> {
+    let mut from = Block::key(GROUP, Ordinal(0), 0);
+    while !core.alone.is_serving() {
+        let (start, end) = (from.clone(), behind(Ordinal(u64::MAX)));
+        let next = move |store: &Store| {
+            first_in(store, (&start, &end), |key, _| Block::register_of(GROUP, key))
+        };
+        let Some(register) = read_aside(&core.store, next).await? else { break };
+        let is_gone = core.store.read(|replica, _| {
+            // A block that has come from another node may be ahead of this replica.
+            register <= replica.0.queue().counters().ordinal
+                && replica.0.registers().iter().all(|row| row.id != register)
+        });
+        from = behind(register);
+        if is_gone {
+            core.store.history_remove(Block::key(GROUP, register, 0), from.clone()).await?;
+        }
+    }
+    Ok(())
+}
