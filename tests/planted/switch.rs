@@ -26,6 +26,7 @@ pub enum Room {
     Encryption,
     Oversight,
     Calling,
+    Emergency,
     Alone,
     Merge,
 }

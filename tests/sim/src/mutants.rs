@@ -32,6 +32,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Encryption => encryption::FIRST_SEED,
         Room::Oversight => oversight::FIRST_SEED,
         Room::Calling => calling::FIRST_SEED,
+        Room::Emergency => crate::plan::emergency::FIRST_SEED,
         Room::Alone => crate::plan::alone::FIRST_SEED,
         Room::Merge => crate::plan::swarm::FIRST_SEED,
         _ => 0,

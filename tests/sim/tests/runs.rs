@@ -2,8 +2,8 @@
 //! some judge must catch.
 
 use tandem_sim::plan::{
-    Plan, Report, alone, calling, conversations, drills, encryption, flows, oversight, run, shrink,
-    swarm, trunks,
+    Plan, Report, alone, calling, conversations, drills, emergency, encryption, flows, oversight,
+    run, shrink, swarm, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -119,7 +119,20 @@ fn seeds_with_oversight() {
 #[test]
 fn seeds_with_outgoing_calls() {
     let reached = play(calling::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
-    assert_eq!(Vec::from_iter(reached), ["emergency", "internal", "limit", "outgoing"]);
+    assert!(
+        reached.is_superset(&["emergency", "internal", "limit", "outgoing"].into()),
+        "{reached:?}"
+    );
+}
+
+// Goal: emergency calls meet every kind of drill, are taken over, and are made for callers (S5, G2).
+#[test]
+fn seeds_with_emergency_calls() {
+    let reached = play(emergency::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    let kinds = tandem_cluster::drills::Kind::ALL.map(|kind| kind.word());
+    for wanted in kinds.into_iter().chain(["emergency taken over", "rescuers consulted"]) {
+        assert!(reached.contains(wanted), "{wanted} is not in {reached:?}");
+    }
 }
 
 // Goal: sites serve alone and merge (I1, I2); and they do restart, claim callers, and break merges off.
@@ -212,6 +225,7 @@ fn a_few_seeds_of_each_kind() {
         encryption::FIRST_SEED,
         oversight::FIRST_SEED,
         calling::FIRST_SEED,
+        emergency::FIRST_SEED,
         alone::FIRST_SEED,
         swarm::FIRST_SEED,
     ] {

@@ -124,7 +124,10 @@ impl Action {
             return matches!(what, Happening::Strikes(_));
         }
         if let Self::Dial { deed } = self {
-            return matches!(deed, super::calling::Deed::Strikes { .. });
+            return matches!(
+                deed,
+                super::calling::Deed::Strikes { .. } | super::calling::Deed::StrikesHelp { .. }
+            );
         }
         if let Self::Oversee { deed, .. } = self {
             return matches!(deed, Deed::Strikes(_));

@@ -1,8 +1,9 @@
 //! Plans in which agents call out while things fail.
 
 use serde::{Deserialize, Serialize};
+use tandem_callcontrol::dialling::ranges_due;
 use tandem_cluster::{calls::conversation::Target, outgoing::OutgoingCommand};
-use tandem_routing::{name::CallerNumber, settings::Kind};
+use tandem_routing::{name::CallerNumber, settings::Kind, versions::NUMBER_PLANS_SINCE};
 
 use super::{
     AGENTS, Action, NODES, Plan, Step,
@@ -40,11 +41,22 @@ pub enum Deed {
     CallerPresses(String),
     /// Something fails under one of the legs of outgoing calls.
     Strikes { which: u64, blow: Blow },
+    /// The same under an emergency call that the log knows.
+    StrikesHelp { which: u64, blow: Blow },
 }
 
-pub(super) fn build(world: &mut World) {
+pub(super) fn build(world: &mut World, has_register: bool) {
+    if let Some(ranges) = ranges_due(&world.log.machine) {
+        world.command(ranges).expect("the log takes the ranges");
+    }
+    let bar = if has_register && world.log.machine.header().machine_version >= NUMBER_PLANS_SINCE {
+        world.load_register("national", &[BARRED_NUMBER]);
+        r#""do_not_call_lists": ["national"]"#.to_owned()
+    } else {
+        format!(r#""barred_numbers": ["{BARRED_NUMBER}"]"#)
+    };
     let rules = format!(
-        r#"{{"outside_numbers": ["{OUTSIDE_NUMBER}", "{BARRED_NUMBER}"], "barred_numbers": ["{BARRED_NUMBER}"], "outside_calls_max": {CALLS_MAX}}}"#
+        r#"{{"outside_numbers": ["{OUTSIDE_NUMBER}", "{BARRED_NUMBER}"], {bar}, "outside_calls_max": {CALLS_MAX}}}"#
     );
     world.configure(Kind::Tenant, "default", &rules);
     world.checks.calling.calls_max = Some(CALLS_MAX);
@@ -56,6 +68,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     plan.steps.truncate(STEPS_MAX);
     let (mut plan, calls_per_mille) = (conversations::add_to(plan), pick(&mut chance, &[100, 500]));
     plan.features.calling = true;
+    plan.features.register = plan.seed.is_multiple_of(3);
     // With many callers, no agent would be free to call.
     plan.steps.retain(|step| {
         !matches!(step.action, Action::Call { .. }) || chance.per_mille(calls_per_mille)
@@ -155,6 +168,11 @@ pub(super) fn perform(world: &mut World, deed: &Deed) -> Option<()> {
                 .into_iter()
                 .find(|who| world.log.machine.internal_leg_of(world.agent_id(who)).is_some())?;
             world.press_keys(who, keys).then_some(())
+        }
+        Deed::StrikesHelp { which, blow } => {
+            let calls = world.log.machine.running_emergencies();
+            let leg = &calls.iter().nth(*which as usize % calls.len().max(1))?.caller;
+            flows::strike_at(world, leg.owner.node.0, &leg.records.media()?.relay, *blow)
         }
         Deed::Strikes { which, blow } => {
             let machine = &world.log.machine;

@@ -58,6 +58,9 @@ pub struct Features {
     /// Agents call out, within a bar and a limit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub calling: bool,
+    /// That bar is a register's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub register: bool,
     /// Voicemail goes to the nodes' stores, and not through the log.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stores_voicemail: bool,

@@ -237,8 +237,17 @@ fn call_that_is_struck(chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
 
 pub(super) fn strike(world: &mut World, leg: LegId, blow: Blow) -> Option<()> {
     let leg = world.log.machine.legs().get(&leg)?;
-    let (node, relay) = (leg.owner.node.0, leg.media()?.relay);
-    let (relay, _) = (1..).zip(&world.relays).find(|(_, it)| it.up && it.record.id == relay)?;
+    strike_at(world, leg.owner.node.0, &leg.media()?.relay, blow)
+}
+
+/// The same for the node and the relay of a leg.
+pub(super) fn strike_at(
+    world: &mut World,
+    node: u64,
+    relay: &tandem_routing::name::Name,
+    blow: Blow,
+) -> Option<()> {
+    let (relay, _) = (1..).zip(&world.relays).find(|(_, it)| it.up && it.record.id == *relay)?;
     match blow {
         Blow::Owner { witness } => world.crash_node(node, witness),
         Blow::Relay { back_after } => world.crash_relay(relay, back_after),

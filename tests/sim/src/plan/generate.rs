@@ -149,6 +149,7 @@ fn features(chance: &mut Chance) -> Features {
         carrier: None,
         recording: None,
         calling: false,
+        register: false,
         stores_voicemail: false,
         serve_alone: Vec::new(),
     }

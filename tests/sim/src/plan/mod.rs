@@ -6,6 +6,7 @@ pub mod alone;
 pub mod calling;
 pub mod conversations;
 pub mod drills;
+pub mod emergency;
 pub mod encryption;
 pub mod features;
 pub mod flows;
@@ -65,7 +66,8 @@ impl Plan {
             drills::FIRST_SEED..encryption::FIRST_SEED => drills::add_to(plan),
             encryption::FIRST_SEED..oversight::FIRST_SEED => encryption::add_to(plan),
             oversight::FIRST_SEED..calling::FIRST_SEED => oversight::add_to(plan),
-            calling::FIRST_SEED..alone::FIRST_SEED => calling::add_to(plan),
+            calling::FIRST_SEED..emergency::FIRST_SEED => calling::add_to(plan),
+            emergency::FIRST_SEED..alone::FIRST_SEED => emergency::add_to(plan),
             alone::FIRST_SEED..swarm::FIRST_SEED => alone::add_to(plan),
             swarm::FIRST_SEED.. => swarm::add_to(plan),
         }

@@ -242,7 +242,7 @@ fn build(seed: u64, features: &Features) -> World {
         super::oversight::build(&mut world, rules);
     }
     if features.calling {
-        super::calling::build(&mut world);
+        super::calling::build(&mut world, features.register);
     }
     if !features.serve_alone.is_empty() {
         super::alone::build(&mut world, features);

@@ -1,12 +1,12 @@
 //! Plans that draw each feature by itself, so that every two of them meet (swarm testing, Groce and others, ISSTA 2012).
 
 use super::{
-    AGENTS, Action, CALLERS, NODES, Plan, Step, alone, calling, conversations, drills, flows,
+    Action, CALLERS, NODES, Plan, Step, alone, calling, conversations, drills, flows,
     generate::pick,
     oversight::{self, Rules},
     trunks,
 };
-use crate::world::{calling::EMERGENCY_NUMBER, net::Chance, pairs::Feature};
+use crate::world::{net::Chance, pairs::Feature};
 
 /// Seeds from here on give such plans.
 pub const FIRST_SEED: u64 = 800_000_000_000;
@@ -92,6 +92,7 @@ fn prepare(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
         Feature::Outgoing | Feature::Emergency => {
             conversations::equip(plan);
             plan.features.calling = true;
+            plan.features.register = plan.seed.is_multiple_of(3);
         }
         // A site that is still drained at the end must be a drill's.
         Feature::Drill => plan.steps.retain(|step| !matches!(step.action, Action::Site { .. })),
@@ -118,12 +119,7 @@ fn deeds(feature: Feature, chance: &mut Chance, callers: &[&str]) -> Vec<Step> {
             steps
         }
         Feature::Outgoing if chance.per_mille(300) => calling::deeds(chance),
-        Feature::Emergency if chance.per_mille(80) => {
-            let agent = chance.below(AGENTS.len() as u64) as usize;
-            let deed =
-                calling::Deed::Calls { agent, number: EMERGENCY_NUMBER.to_owned(), node: None };
-            vec![Step { after: chance.below(500), action: Action::Dial { deed } }]
-        }
+        Feature::Emergency if chance.per_mille(80) => super::emergency::deeds(chance),
         Feature::Drill if chance.per_mille(150) => vec![drills::drill(chance)],
         _ => Vec::new(),
     }

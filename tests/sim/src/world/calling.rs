@@ -2,18 +2,28 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tandem_callcontrol::io::Screening;
 use tandem_cluster::{
     calls::leg::{LegPhase, LegRole},
-    ids::{ContactId, LegId},
-    machine::Machine,
+    command::Reply,
+    ids::{ContactId, LegId, TenantId},
+    machine::{Applied, Machine},
     outgoing::{
-        CallKind,
+        CallKind, OutgoingCommand,
         emergency::{EmergencyCall, Progress},
+        registers::{Block, EarlierLoads, RegisterCommand},
     },
 };
-use tandem_routing::entity::{NotReadyReason, WorkState};
+use tandem_routing::{
+    entity::{NotReadyReason, WorkState},
+    name::CallerNumber,
+};
 
-use super::{World, text::Msg};
+use super::{
+    World,
+    log::{GROUP, TENANT, name},
+    text::Msg,
+};
 
 /// The queue allows the prefix of this number, and the tenant bars the number itself.
 pub const BARRED_NUMBER: &str = "+4940123456";
@@ -29,6 +39,8 @@ pub struct Judge {
     /// What has happened, so that a test can tell that its seeds reach it.
     pub reached: BTreeSet<&'static str>,
     dialled: BTreeMap<ContactId, LegId>,
+    /// The blocks of registers, as every node has them on its disk.
+    blocks: BTreeMap<Vec<u8>, Block>,
 }
 
 /// True for a request of an emergency call, the one kind that needs no lease (S5). Its first INVITE names the number.
@@ -44,7 +56,57 @@ pub(super) fn sent(request: &Msg) -> Option<String> {
         .then(|| "S4: a barred number is called".to_owned())
 }
 
+impl World {
+    /// Loads these numbers as the register of a list.
+    pub fn load_register(&mut self, list: &str, numbers: &[&str]) {
+        let mut step = |command| {
+            self.command(OutgoingCommand::Register { tenant: TENANT, command }.into())
+                .expect("the log takes the load")
+        };
+        let Reply::LoadBegun(id) =
+            step(RegisterCommand::Begin { list: name(list), date: <_>::default() })
+        else {
+            unreachable!("a load has an id")
+        };
+        let numbers: Vec<u64> =
+            numbers.iter().map(|number| number.parse().expect("a number")).collect();
+        step(RegisterCommand::Append {
+            id,
+            blocks: Block::of_numbers(0, &numbers).expect("the numbers rise"),
+        });
+        step(RegisterCommand::Finish { id, earlier: EarlierLoads::AreReplaced });
+    }
+}
+
 impl Judge {
+    pub(super) fn keep_blocks(&mut self, applied: &Applied) {
+        let rows =
+            applied.history.iter().filter(|row| Block::register_of(GROUP, &row.key).is_some());
+        self.blocks.extend(
+            rows.filter_map(|row| Some((row.key.clone(), Block::read(row.value.as_ref()?)?))),
+        );
+    }
+
+    /// What a node finds on its disk.
+    pub(super) fn screen(
+        &self,
+        machine: &Machine,
+        tenant: TenantId,
+        number: &CallerNumber,
+    ) -> Screening {
+        for register in machine.registers_in_force(tenant) {
+            for number in machine.registered_as(number) {
+                let block = self.blocks.range(Block::key(GROUP, register.id, number)..).next();
+                match block.and_then(|(_, block)| block.has(number)) {
+                    Some(true) => return Screening::Listed(register.list.clone()),
+                    Some(false) => {}
+                    None => return Screening::Unknown,
+                }
+            }
+        }
+        Screening::Free
+    }
+
     /// What holds after every entry of the log.
     pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
         let mut wrong = Vec::new();
@@ -53,6 +115,7 @@ impl Judge {
                 .legs()
                 .iter()
                 .filter(|leg| leg.invitation.is_some() && machine.agent_on(leg).is_none())
+                .filter(|leg| !machine.consulted_emergencies().contains(&leg.id))
         };
         let outside = invited().count();
         if self.calls_max.is_some_and(|most| outside > most) {
@@ -90,6 +153,7 @@ impl Judge {
                 wrong.push(format!("paused: {} is kept for a call that is over", agent.name));
             }
         }
+        wrong.extend(super::emergency::after_entry(machine, &mut self.reached));
         for row in machine.outgoing().iter() {
             self.reached.extend(row.about.result.map(|_| row.about.kind.word()));
         }
@@ -102,5 +166,9 @@ impl Judge {
 }
 
 pub(super) fn left_over(machine: &Machine) -> impl Iterator<Item = String> {
-    machine.outgoing().iter().map(|row| format!("{row:?} is in the log"))
+    let running = machine
+        .running_emergencies()
+        .iter()
+        .map(|row| format!("the emergency call {:x} is in the log", row.call.id));
+    machine.outgoing().iter().map(|row| format!("{row:?} is in the log")).chain(running)
 }

@@ -20,6 +20,7 @@
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
 //! | no caller is served by both sides of a partition (I1), and a merge counts each contact once (I2) | [`super::alone::judge`] |
 //! | an emergency call needs neither log nor lease (S5) | [`super::emergency`] |
+//! | it outlasts its node, and no drill harms it (G2) | [`super::emergency`] |
 //! | all is released when all is over | [`at_rest`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,6 +70,7 @@ pub struct Checks {
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
     pub(super) emergencies: Vec<super::emergency::Dialled>,
+    pub(super) help: super::emergency::Judge,
     /// The index of the last entry that has set the center up.
     pub set_up_by: u64,
     /// Which features have met.
@@ -202,14 +204,14 @@ fn judge_request(
             .extend(leg.and_then(|leg| super::alone::judge::sent_alone(world, node, leg, &method)));
     }
     wrong.extend(calling::sent(msg));
-    if !again && calling::is_of_an_emergency(world, msg) {
+    // The rescuers whom an agent consults have a leg of the log's.
+    let is_local = calling::is_of_an_emergency(world, msg)
+        && tandem_callcontrol::leg_named_in(msg.call_id().as_bytes())
+            .is_none_or(|leg| leg.ordinal.0 >= tandem_rtp::ids::LegId::FIRST_EMERGENCY_ORDINAL);
+    if !again && is_local {
         super::emergency::sent(world, node, msg);
     }
-    if method == "ACK"
-        || again
-        || world.lone(node).is_some()
-        || calling::is_of_an_emergency(world, msg)
-    {
+    if method == "ACK" || again || world.lone(node).is_some() || is_local {
         return;
     }
     let epoch = world.nodes[&node].process.as_ref().and_then(|process| process.epoch);

@@ -36,6 +36,8 @@ impl World {
             }
         }
         checks::after_apply(self);
+        self.checks.calling.keep_blocks(applied);
+        super::emergency::follow_log(self);
         self.note_deadlines();
         super::visits::after_entry(self, applied);
         checks::after_offers(self, &applied.events);

@@ -155,7 +155,7 @@ impl Node {
             digest: vec![Algorithm::Sha256, Algorithm::Md5],
             cluster_key: ClusterKey::new(KEY),
             relay: relay_record(id),
-            numbers: tandem_sip::numbering::NumberPlan::default(),
+            numbers: tandem_numbers::Reader::default(),
             trunks: vec![Trunk {
                 name: "carrier".into(),
                 networks: ["198.51.100.0/24".parse().expect("a literal")].into(),

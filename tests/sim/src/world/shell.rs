@@ -3,6 +3,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use tandem_callcontrol::dialling::read_command;
 use tandem_callcontrol::io::{
     AgentPin, Input, LegState, NoOutcome, Output, PhoneAccount, TrialId, TrunkTest,
 };
@@ -237,7 +238,15 @@ impl World {
     pub(super) fn carry_out(&mut self, node: u64, process: u64, output: Output) -> Option<Input> {
         match output {
             Output::Transmit(transmit) => self.transmit(node, transmit),
-            Output::Propose { ticket, command, within } => {
+            Output::Propose { ticket, mut command, within } => {
+                // A node also asks its registers here, to refuse sooner. Without that, the later question is tested.
+                if let Some(running) = &self.nodes[&node].process {
+                    read_command(
+                        running.machine(),
+                        &self.nodes[&node].settings.numbers,
+                        &mut command,
+                    );
+                }
                 self.checks.violations.extend(self.checks.visits.proposed(node, &command));
                 self.propose(node, process, ticket, command, within)
             }
@@ -252,9 +261,17 @@ impl World {
                 self.at(at - self.now, Ev::Relay { node, process, knows, request });
                 None
             }
-            Output::LookUp { ticket, user } => {
-                let running = self.nodes[&node].process.as_ref();
-                let account = running.and_then(|it| PhoneAccount::of(it.machine(), &user));
+            Output::Screen { ticket, tenant, number } => {
+                let running = self.nodes[&node].process.as_ref()?;
+                let verdict = self.checks.calling.screen(running.machine(), tenant, &number);
+                Some(Input::Screened { ticket, verdict })
+            }
+            Output::LookUp { ticket, user, dialled } => {
+                let (running, numbers) =
+                    (self.nodes[&node].process.as_ref(), &self.nodes[&node].settings.numbers);
+                let dialled = dialled.as_ref().map(|text| text.expose());
+                let account =
+                    running.and_then(|it| PhoneAccount::of(it.machine(), numbers, &user, dialled));
                 Some(Input::PhoneFound { ticket, account })
             }
             Output::LookUpPin { ticket, tenant, number } => {
@@ -284,6 +301,7 @@ impl World {
                 None
             }
             Output::Emergency(call) => {
+                self.checks.help.told(node, self.nodes[&node].starts, &call);
                 self.checks.calling.emergencies.insert(call.id, *call);
                 None
             }

@@ -140,7 +140,10 @@ impl World {
     pub(super) fn transmit(&mut self, node: u64, transmit: Transmit) -> Option<Input> {
         checks::sent(self, node, &transmit);
         let flow = transmit.flow;
-        let has_key = transmit.bytes.windows(9).any(|part| part == b"a=crypto:");
+        let has = |text: &[u8]| transmit.bytes.windows(text.len()).any(|part| part == text);
+        // A phone that demands keys without TLS gets them for the rescuers' sake.
+        let has_key =
+            has(b"a=crypto:") && !(has(b"RTP/SAVP") && is_of_emergency_leg(&transmit.bytes));
         if flow.transport != Transport::Tls && (has_key || self.speaks_tls(flow.remote)) {
             self.wrong(format!("E1: node {node} sends to {} in clear", flow.remote));
         }
@@ -172,4 +175,13 @@ impl World {
 
 fn fail(transaction: TransactionId) -> Input {
     Input::TransmitFailed(transaction)
+}
+
+/// True for a message whose Contact names a leg that the log has not made.
+fn is_of_emergency_leg(message: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(message);
+    let ordinal = text
+        .split_once("Contact: <sip:leg-0-")
+        .and_then(|(_, rest)| rest.split('@').next()?.parse().ok());
+    ordinal.is_some_and(|ordinal: u64| ordinal >= tandem_rtp::ids::LegId::FIRST_EMERGENCY_ORDINAL)
 }

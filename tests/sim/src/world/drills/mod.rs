@@ -139,6 +139,9 @@ impl World {
             playing.fault.replied(now_ms, reply);
         }
         playing.operation = None;
+        if running.control.has_emergency_call() {
+            playing.fault.spare_emergency_call();
+        }
         match playing.fault.next(now_ms, &running.replica.machine) {
             FaultOrder::AwaitLog | FaultOrder::AwaitTime { .. } | FaultOrder::Endure => {}
             FaultOrder::Propose(command) => {
@@ -146,6 +149,7 @@ impl World {
                 self.drills.parts.get_mut(&node)?.operation = operation;
             }
             FaultOrder::Begin(window, part) => {
+                super::emergency::suffers_fault(self, node);
                 self.act(node, part.act, &window);
                 self.drills.saved.insert(node, SavedFault { window, cut_from: part.cut_from });
                 self.drills.begun.insert(window.fault);
@@ -205,6 +209,7 @@ impl World {
             self.wrong(format!("G1: node {node} suffers a fault that was called off"));
         }
         self.judge_end(node, fault, self.now);
+        super::emergency::suffers_fault(self, node);
     }
 
     fn judge_end(&mut self, node: u64, fault: Ordinal, lasts_until: u64) {
