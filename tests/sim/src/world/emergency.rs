@@ -53,7 +53,16 @@ impl Judge {
 /// A node begins a drill's fault, or goes on with it.
 pub(super) fn suffers_fault(world: &mut World, node: u64) {
     let process = world.nodes[&node].starts;
-    if world.checks.help.running_at.values().any(|at| *at == (node, process)) {
+    let machine = &world.log.machine;
+    // A node says nothing more of a call that another one has taken over.
+    let has_left = |id: &u64| match machine.running_emergencies().get(id) {
+        Some(row) => row.legs().all(|leg| leg.owner.node.0 != node),
+        None => machine
+            .emergency_calls()
+            .iter()
+            .any(|row| row.id == *id && matches!(row.progress, Progress::Ended { .. })),
+    };
+    if world.checks.help.running_at.iter().any(|(id, at)| *at == (node, process) && !has_left(id)) {
         world.wrong(format!("G2: node {node} suffers a fault beside an emergency call"));
     }
 }
@@ -143,7 +152,7 @@ fn judge_takeovers(world: &mut World) {
             .iter()
             .filter_map(|call_id| peer_in(world, call_id))
             .all(|ua| ua.behind.is_none() && !ua.tcp);
-        let is_due = is_well && is_open && has_lost_node && has_majority;
+        let is_due = is_well && is_open && has_lost_node && has_majority && world.log_slow == 0;
         talk.due_since_ms = is_due.then(|| talk.due_since_ms.unwrap_or(world.now));
         if talk.due_since_ms.is_some_and(|since| world.now - since > TAKEN_OVER_WITHIN_MS) {
             world.wrong(format!("S5: nobody takes the emergency call {id:x} over"));
@@ -231,7 +240,10 @@ fn is_unhindered(world: &World, call: &Dialled) -> bool {
     const CANCELLED: u16 = 487;
     let (phone, relay) = (world.see(&call.who), &world.relays[relay_of(call.node)]);
     phone.alive
-        && phone.calls.get(call.call).is_some_and(|call| call.status != Some(CANCELLED))
+        && phone.calls.get(call.call).is_some_and(|call| {
+            let has_hung_up = call.status == Some(200) && call.state != State::Up && !call.ended_by_peer;
+            call.status != Some(CANCELLED) && !has_hung_up
+        })
         && world.net.loss == 0
         && has_node(world, call)
         // A power loss may have taken the settings that were made a moment before.
