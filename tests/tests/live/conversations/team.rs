@@ -93,7 +93,8 @@ impl Desk {
         let index = center.desks.replace(center.desks.get() + 1);
         let desk = Self {
             agent: format!("{name}{index}"),
-            number: format!("{}", 100 + index),
+            // Numbers from 100 would reach 112, which no extension may have.
+            number: format!("{}", 200 + index),
             queue: format!("queue{index}"),
             called: format!("{}", 8_000 + index),
             site,
