@@ -139,7 +139,7 @@ pub(super) fn columns_of_callers(lines: &[Line], titles: &[String]) -> Result<Ve
         (all, ..) => {
             let all: Vec<String> = all.iter().map(|column| (column + 1).to_string()).collect();
             return Err(format!(
-                "columns {} may all be telephone numbers: leave only the callers' in the file",
+                "columns {} may all be telephone numbers: leave only the callers' in the file. If they are an area code and a number, check the dial region",
                 all.join(", ")
             ));
         }

@@ -76,7 +76,7 @@ enum Command {
     },
     /// Load a regulator's register of millions of numbers into a do-not-call list.
     #[command(
-        after_help = "Example:\n  tandem callers load national 202.txt 301.txt --dial-region US --date 2027-01-04"
+        after_help = "Example:\n  tandem callers load national 202.txt 301.txt --dial-region US --date 2026-12-01"
     )]
     Load(Load),
     /// Remove all that `tandem callers load` has put into a list. Its single callers stay.
@@ -139,6 +139,13 @@ impl Change {
         }
         for (at, Entry { line, caller }) in entries.iter().enumerate() {
             check(&place(*line, at), caller)?;
+        }
+        if let Some(plan) = Plan::of_region(&known.dial_region)
+            && entries.iter().any(|entry| {
+                entry.caller.starts_with(|sign: char| sign.is_ascii_digit() || sign == '(')
+            })
+        {
+            output::say(&format!("note: numbers without + are read as those of {plan}"));
         }
         Ok((self.list, entries))
     }

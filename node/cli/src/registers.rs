@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use tandem_cluster::limits::REGISTER_PART_NUMBERS_MAX;
-use tandem_node::rpc::callers_client::CallersClient;
+use tandem_node::rpc::{callers_client::CallersClient, sessions_client::SessionsClient};
 use tandem_numbers::{Plan, Reader};
 use tandem_proto::api::v1::{self as api, load_register_request::Step};
 
@@ -27,7 +27,7 @@ pub(super) struct Load {
     /// Country by whose rules numbers without + are read, as DE [default: the tenant's dial region].
     #[arg(long, value_name = "REGION", value_parser = region)]
     dial_region: Option<&'static Plan>,
-    /// Day on which the regulator issued it, as 2027-01-04 [default: today].
+    /// Day on which the regulator issued it, as 2026-12-01 [default: today].
     #[arg(long, value_name = "DATE", value_parser = date)]
     date: Option<Date>,
     /// Keep what was loaded into this list before. Without it, these files replace that.
@@ -45,7 +45,7 @@ fn region(text: &str) -> Result<&'static Plan, String> {
 fn date(text: &str) -> Result<Date, String> {
     text.trim()
         .parse()
-        .map_err(|_| "write the year, the month and the day, as 2027-01-04".to_owned())
+        .map_err(|_| "write the year, the month and the day, as 2026-12-01".to_owned())
 }
 
 impl Load {
@@ -110,11 +110,20 @@ impl Load {
             "finish",
         )
         .await?;
-        output::say(&format!("{} numbers of {date} are loaded into {}", numbers.len(), self.list));
+        let read_as =
+            reader.plan.map(|plan| format!("; those without + were read as numbers of {plan}"));
+        output::say(&format!(
+            "{} numbers of {date} are loaded into {}{}",
+            numbers.len(),
+            self.list,
+            read_as.unwrap_or_default()
+        ));
         if !known.lists.iter().any(|list| list.name == self.list && list.do_not_call) {
-            let tenant = Some(session.tenant()).filter(|name| !name.is_empty());
+            let own = session.look(&api::WhoAmIRequest {}, SessionsClient::who_am_i).await?.tenant;
+            let who = if own.is_empty() { "you run" } else { "the cluster's administrator runs" };
+            let tenant = [own, session.tenant()].into_iter().find(|name| !name.is_empty());
             output::say(&format!(
-                "they protect nobody until you run `tandem tenant set {} --do-not-call-list +{}`",
+                "they protect nobody until {who} `tandem tenant set {} --do-not-call-list +{}`",
                 tenant.as_deref().unwrap_or("default"),
                 self.list
             ));

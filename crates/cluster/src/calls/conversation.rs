@@ -265,7 +265,7 @@ pub enum Refusal {
     #[error("agent {0} has no registered phone; `tandem agent list` shows who has")]
     ColleagueHasNoPhone(Name),
     #[error(
-        "the target is neither an agent, a queue or a number of the center, nor a phone number; check its spelling"
+        "the target is neither an agent, a queue or a number of the center, nor a phone number; check its spelling, or allow a short number with --short-number"
     )]
     UnknownTarget,
     #[error(

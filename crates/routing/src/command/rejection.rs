@@ -119,7 +119,7 @@ pub enum Rejection {
     /// A list exists while it has callers, so an empty one is probably a spelling mistake.
     #[error(
         "there is no list of callers {0}; `tandem callers list` shows them, and `tandem callers add` creates \
-         one"
+         one. A register alone only bars calls"
     )]
     ListMustExist(Name),
     #[error(

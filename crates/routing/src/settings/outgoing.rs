@@ -68,8 +68,8 @@ pub enum Grant {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Ban {
     #[error(
-        "the number's country is not known; write it as +442079460089, or run `tandem tenant set --dial-region REGION`. A \
-         short number needs --short-number"
+        "the number has no international form. A short number needs --short-number; write any other as +442079460089, or \
+         give the tenant a --dial-region"
     )]
     NoCountry,
     #[error("{holder} bars the numbers that begin with {prefix}, by --barred-number")]
@@ -80,8 +80,9 @@ pub enum Ban {
     DoNotCall(Name),
     #[error(
         "the number is {class}, which neither the tenant, the queue nor the agent may call; allow it with --outside-number \
-         or --outside-class {class}, or name your own country with `tandem tenant set --country`",
-        class = .0.word()
+         or --outside-class {class}{own_country}",
+        class = .0.word(),
+        own_country = if *.0 == NumberClass::Premium { "" } else { ", or name your own country with `tandem tenant set --country`" }
     )]
     NotGranted(NumberClass),
     #[error("that time is outside the hours of calendar {0}; choose a time within them")]

@@ -3,7 +3,7 @@
 use std::{fmt::Write, fs};
 
 use tandem_routing::{
-    settings::{Kind, Need, Options, Preset, Setting, Shape},
+    settings::{Kind, Need, Options, Preset, Setting, Shape, Syntax},
     versions::EXTRAS_SINCE,
 };
 
@@ -53,6 +53,7 @@ fn values(shape: &Shape) -> String {
         Shape::List(of, _, max) if values(of).ends_with('x') => {
             format!("up to {max} {}es", values(of))
         }
+        Shape::List(Shape::Written(Syntax::Digits), _, max) => format!("up to {max} numbers"),
         Shape::List(of, _, max) => format!("up to {max} {}s", values(of)),
         Shape::Map(Shape::OneOf(["voice", ..]), of, _) => format!("channel = {}", values(of)),
         Shape::Map(keys, of, max) => {

@@ -60,6 +60,7 @@ impl Surroundings {
                     ));
                 }
             }
+            found.extend(foreign_shown_number(state, tenant, &route, &phones));
             for number in self.taken_at(state, tenant, &route) {
                 found.push(format!(
                     "{number} reaches an agent or a queue, so at site {} it is no emergency number: give them another one",
@@ -183,6 +184,9 @@ impl Surroundings {
                 |country: &String| Plan::of_number(country).is_some_and(|it| it.code == plan.code);
             !own.countries.iter().any(is_its)
         };
+        let of_site = |site| {
+            state.regions(tenant, Some(site)).of_site.and_then(|region| Plan::of_region(&region))
+        };
         let countries = own.countries.join(", ");
         if let Some(region) = &own.of_tenant {
             let differs = |plan| {
@@ -190,18 +194,26 @@ impl Surroundings {
                     "tenant {name} reads numbers as those of {plan}, but its countries are {countries}, so its national calls count as foreign: check its dial_region and countries"
                 )
             };
-            return Plan::of_region(region).filter(is_foreign).map(differs).into_iter().collect();
+            let Some(plan) = Plan::of_region(region) else { return Vec::new() };
+            if is_foreign(&plan) {
+                return vec![differs(plan)];
+            }
+            let overruled = phones_by_site(state, tenant).into_keys().filter_map(of_site);
+            let overruled = overruled.filter(|other| other.code != plan.code && !is_foreign(other));
+            let warning = |other| {
+                format!(
+                    "tenant {name} reads numbers as those of {plan}, also for its agents in {other}: unless they dial that way, leave the dial region to the sites"
+                )
+            };
+            return Vec::from_iter(overruled.map(warning).collect::<BTreeSet<_>>());
         }
-        let of_site = |site| {
-            state.regions(tenant, Some(site)).of_site.and_then(|region| Plan::of_region(&region))
-        };
         let plans =
             phones_by_site(state, tenant).into_keys().filter_map(of_site).chain(self.node.plan);
         let foreign: BTreeMap<&str, &Plan> =
             plans.filter(is_foreign).map(|plan| (plan.region, plan)).collect();
         let differs = |plan| {
             format!(
-                "the countries of tenant {name} are {countries}, but it has no dial region, and some of its numbers are read as those of {plan}: run `tandem tenant set {name} --dial-region REGION`"
+                "the countries of tenant {name} are {countries}, but it has no dial region, and some of its numbers are read as those of {plan}: add that country with --country, or run `tandem tenant set {name} --dial-region REGION`"
             )
         };
         foreign.into_values().map(differs).collect()
@@ -240,6 +252,31 @@ impl Surroundings {
             (None, list) => Ok(list.as_ref().map(empty_list)),
         }
     }
+}
+
+/// The carrier finds the rescuers and the address by the shown number, so one of another country misleads it.
+fn foreign_shown_number(
+    state: &State,
+    tenant: TenantId,
+    route: &EmergencyRoute,
+    phones: &[(Kind, &Name)],
+) -> Option<String> {
+    let here = Plan::of_region(route.regions.of_site.as_deref()?)?;
+    let of_trunks =
+        || route.trunks.iter().find_map(|name| state.trunk_named(name)?.shown_number.clone());
+    let last_resort = || route.last_resort_number.as_ref().map(Name::to_string);
+    let shown = route.shown_number.clone().or_else(of_trunks).or_else(last_resort)?;
+    let has_own = |(kind, name): &(Kind, &Name)| {
+        state.extra(*kind, tenant, name, &center::EMERGENCY_SHOWN_NUMBER).is_some()
+    };
+    let is_foreign = shown.starts_with('+') && Plan::of_number(&shown)?.code != here.code;
+    (is_foreign && !phones.iter().all(has_own)).then(|| {
+        format!(
+            "emergency calls from site {0} in {here} show {shown}, a number of another country: run `tandem site set {0} \
+             --emergency-shown-number NUMBER`",
+            route.site
+        )
+    })
 }
 
 /// A call never shows a number that is not the tenant's.

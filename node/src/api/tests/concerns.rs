@@ -57,6 +57,22 @@ fn extensions_on_emergency_numbers() {
     assert_one(&warnings, "110 reaches an agent");
 }
 
+// Goal: a site in another country is named when its calls for help show a foreign number, and when the tenant's dial
+// region overrules its own.
+#[test]
+fn sites_in_another_country() {
+    let german = "[[site]]\nname = \"lon\"\ndial_region = \"DE\"";
+    let showing = |number| format!("{TRUNK}shown_number = \"{number}\"");
+    assert_one(
+        &said_of(&[&showing("+442079460000"), german, AMY]).1,
+        "a number of another country",
+    );
+    assert_eq!(said_of(&[&showing("+4930123456"), german, AMY]).1, [""; 0]);
+    let british =
+        "[[tenant]]\nname = \"default\"\ndial_region = \"GB\"\ncountries = [\"+44\", \"+49\"]";
+    assert_one(&said_of(&[TRUNK, german, AMY, british]).1, "also for its agents in Germany");
+}
+
 // Goal: a flow's national number is stored in the one form, and an extension stays.
 #[test]
 fn flows_are_read_by_the_region() {
