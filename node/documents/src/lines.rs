@@ -51,9 +51,26 @@ pub fn read(file: &Path) -> io::Result<String> {
 
 /// The text of such a file.
 pub fn decode(bytes: &[u8]) -> io::Result<String> {
-    let text = tandem_common::text::decode(bytes)?;
+    let mended = mend_folded_letters(bytes);
+    let text = tandem_common::text::decode(mended.as_deref().unwrap_or(bytes))?;
     check_shape(&text).map_err(io::Error::other)?;
     Ok(text)
+}
+
+/// iCalendar folds its lines by bytes, also within a letter (RFC 5545 section 3.1). The file would then be no UTF-8.
+fn mend_folded_letters(bytes: &[u8]) -> Option<Vec<u8>> {
+    let head = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).get(..15)?;
+    if !head.eq_ignore_ascii_case(b"BEGIN:VCALENDAR") {
+        return None;
+    }
+    let mut mended = Vec::with_capacity(bytes.len());
+    for byte in bytes {
+        if let (0x80..0xc0, [before @ .., b'\n', b' ' | b'\t']) = (byte, &mended[..]) {
+            mended.truncate(before.strip_suffix(b"\r").unwrap_or(before).len());
+        }
+        mended.push(*byte);
+    }
+    Some(mended)
 }
 
 /// A cell takes far more memory than the byte that it can be written with.

@@ -2,9 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{Span, civil::Date};
+use jiff::{
+    Span,
+    civil::{Date, DateTime, Time},
+};
 
-use super::recurrence::{Rule, date};
+use super::recurrence::{Rule, date, moment};
 
 /// An iCalendar file, in bytes.
 /// At the limit: refused.
@@ -14,6 +17,8 @@ const ICALENDAR_BYTES_MAX: usize = 4 * 1024 * 1024;
 const REPEATED_YEARS_MAX: i32 = 5_000;
 /// A holiday whose date changes is written out for this year and so many more.
 const YEARS_AHEAD: i16 = 5;
+/// Events that a note names as left out.
+const TITLES_TOLD: usize = 10;
 /// Of an event's title.
 const TITLE_CHARS_MAX: usize = 30;
 
@@ -30,6 +35,17 @@ pub struct Holidays {
 #[derive(Debug, Default)]
 struct Event<'a>(BTreeMap<String, Vec<&'a str>>);
 
+#[derive(Debug, Clone, Copy)]
+struct Days {
+    first: Date,
+    length: i32,
+    /// The event also covers part of the day before or after.
+    has_more_hours: bool,
+}
+
+/// Among an event's values when it stands in for all later days of its series too (RFC 5545 section 3.8.4.4).
+const THIS_AND_FUTURE: &str = "RANGE=THISANDFUTURE";
+
 impl Event<'_> {
     fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name)?.first().copied()
@@ -44,21 +60,45 @@ impl Event<'_> {
         title.chars().filter(|it| *it != '\\' && !it.is_control()).take(TITLE_CHARS_MAX).collect()
     }
 
-    /// Its first day and how many it has; `None` unless these are whole days. Outlook writes those with midnight as time.
-    fn whole_days(&self) -> Result<Option<(Date, i32)>, String> {
-        let start = self.get("DTSTART").ok_or("it has no DTSTART")?;
-        let day = |text: &str| date(text).ok_or("it has a date that cannot be read");
-        let is_whole = |text: &str| matches!(text.get(8..), Some("" | "T000000"));
-        let first = day(start)?;
-        let days = match (self.get("DTEND"), self.get("DURATION")) {
-            (Some(end), _) => is_whole(end).then_some((day(end)? - first).get_days()),
-            (None, Some(length)) => length.parse::<Span>().ok().and_then(|length| {
-                let days = length.get_weeks() * 7 + length.get_days() + length.get_hours() / 24;
-                (days > 0).then_some(days)
-            }),
-            (None, None) => (start.len() == 8).then_some(1),
+    /// The whole days that it covers; `None` if there are none.
+    fn whole_days(&self) -> Result<Option<Days>, String> {
+        let unreadable = "it has a date that cannot be read";
+        let written = self.get("DTSTART").ok_or("it has no DTSTART")?;
+        let mut start = moment(written).ok_or(unreadable)?;
+        let mut end = match (self.get("DTEND"), self.get("DURATION")) {
+            (Some(end), _) => moment(end).ok_or(unreadable)?,
+            (None, Some(length)) => {
+                start.saturating_add(length.parse::<Span>().unwrap_or_default())
+            }
+            (None, None) => start,
         };
-        Ok(if is_whole(start) { days.map(|days| (first, days.max(1))) } else { None })
+        let is_one_midnight = self.get("DTEND") == Some(written) && written.ends_with("T000000");
+        if written.len() == 8 || is_one_midnight {
+            end = end.max(start.saturating_add(Span::new().days(1)));
+        }
+        if written.ends_with('Z') {
+            // Nothing else says that times in UTC are somebody's midnights.
+            let is_marked = self
+                .get("X-MICROSOFT-CDO-ALLDAYEVENT")
+                .is_some_and(|mark| mark.eq_ignore_ascii_case("TRUE"));
+            if !is_marked && (start.time(), end.time()) != (Time::MIN, Time::MIN) {
+                return Ok(None);
+            }
+            // Summer time may make them an hour shorter.
+            let days = (end.duration_since(start).as_hours() + 1) / 24;
+            start = date(written).ok_or(unreadable)?.into();
+            end = start.saturating_add(Span::new().try_days(days).map_err(|_| "it is too long")?);
+        }
+        // People who enter times let a day end at 23:59.
+        let end_day = end.saturating_add(Span::new().minutes(1)).date();
+        let first = if start.time() == Time::MIN {
+            start.date()
+        } else {
+            start.date().saturating_add(Span::new().days(1))
+        };
+        let length = (end_day - first).get_days();
+        let has_more_hours = start.time() != Time::MIN || end > DateTime::from(end_day);
+        Ok((length > 0).then_some(Days { first, length, has_more_hours }))
     }
 
     /// True when the event does not take place, or is a day such as Valentine's in Google's lists of holidays.
@@ -90,6 +130,13 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
     // An event with RECURRENCE-ID stands in for one day of a series.
     let moved = events.iter().filter_map(|it| it.get("UID").zip(it.dates("RECURRENCE-ID").next()));
     let moved: BTreeSet<(&str, Date)> = moved.collect();
+    let changes = events.iter().filter(|event| event.get(THIS_AND_FUTURE).is_some());
+    let changes: BTreeMap<(&str, Date), &Event<'_>> = changes
+        .filter_map(|event| {
+            Some(((event.get("UID")?, event.dates("RECURRENCE-ID").next()?), event))
+        })
+        .collect();
+    let mut not_entered = BTreeSet::new();
     let last = today.last_of_year().saturating_add(Span::new().years(YEARS_AHEAD));
     let (mut closed, mut notes) = (BTreeMap::new(), BTreeSet::new());
     let mut years = 0;
@@ -97,9 +144,24 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
         let (title, uid) = (event.title(), event.get("UID").unwrap_or_default());
         let wrong = |why: String| format!("has the event {title:?}, which cannot be used: {why}");
         let whole_days = event.whole_days().map_err(wrong)?;
-        let (Some((start, length)), false) = (whole_days, event.is_no_holiday()) else {
-            notes.insert("events that last no whole day, are cancelled or are only observances were left out".to_owned());
+        let (Some(Days { first: start, length, has_more_hours }), false) =
+            (whole_days, event.is_no_holiday())
+        else {
+            not_entered.insert(title);
             continue;
+        };
+        if has_more_hours {
+            if event.get("RRULE").is_some() {
+                not_entered.insert(title);
+                continue;
+            }
+            if today <= start.saturating_add(Span::new().days(length)) {
+                notes.insert(format!("only the whole days of {title:?} were entered: add the hours before {start} and after them with --except"));
+            }
+        }
+        let is_series = event.get("RECURRENCE-ID").is_none();
+        let change_by = |day| {
+            if is_series { changes.range((uid, Date::MIN)..=(uid, day)).next_back() } else { None }
         };
         let mut left_out: BTreeSet<Date> = event.dates("EXDATE").collect();
         let mut days = vec![start];
@@ -119,6 +181,7 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
             if rule.is_each_year(start)
                 && length <= 31
                 && has_begun
+                && change_by(Date::MAX).is_none()
                 && left_out.last() < Some(&today)
             {
                 let all = start.series(Span::new().days(1)).take(length as usize);
@@ -133,6 +196,15 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
         }
         for day in days.into_iter().chain(event.dates("RDATE")).filter(|it| !left_out.contains(it))
         {
+            let (day, length) = match change_by(day) {
+                None => (day, length),
+                Some(((_, from), change)) => match change.whole_days().map_err(wrong)? {
+                    Some(moved) if !change.is_no_holiday() => {
+                        (day.saturating_add(moved.first - *from), moved.length)
+                    }
+                    _ => continue,
+                },
+            };
             let more =
                 Span::new().try_days(length - 1).map_err(|_| wrong("it is too long".into()))?;
             let end = day.saturating_add(more);
@@ -144,6 +216,12 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
     }
     if closed.is_empty() {
         return Err("has no whole-day event that is still to come".to_owned());
+    }
+    if !not_entered.is_empty() {
+        let named: Vec<_> =
+            not_entered.iter().take(TITLES_TOLD).map(|title| format!("{title:?}")).collect();
+        let more = if not_entered.len() > TITLES_TOLD { " and others" } else { "" };
+        notes.insert(format!("events that last no whole day, are cancelled or are only observances were left out: {}{more}", named.join(", ")));
     }
     let sentence = |(days, title): (String, String)| {
         format!("{days} closed # {title}").trim_end_matches([' ', '#']).to_owned()
@@ -163,6 +241,8 @@ fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
             sign == ':' && !is_quoted
         };
         let Some((name, value)) = line.split_once(is_colon) else { continue };
+        let moves_later_days =
+            name.split(';').any(|parameter| parameter.eq_ignore_ascii_case(THIS_AND_FUTURE));
         let name = name.split(';').next().unwrap_or_default().trim().to_ascii_uppercase();
         match (name.as_str(), events.last_mut()) {
             ("BEGIN", _) => {
@@ -173,6 +253,9 @@ fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
             ("END", _) => drop(open.pop()),
             // Time zones and alarms have a DTSTART or a DURATION too.
             (_, Some(event)) if open.last() == Some(&true) => {
+                if moves_later_days {
+                    event.0.insert(THIS_AND_FUTURE.to_owned(), vec![value]);
+                }
                 event.0.entry(name).or_default().push(value.trim());
             }
             _ => {}
@@ -237,6 +320,23 @@ mod tests {
                 "UID:a DTSTART:20300704 RRULE:FREQ=DAILY;COUNT=2|UID:a RECURRENCE-ID:20300704 DTSTART:20300708",
                 "2030-07-05 2030-07-08",
             ),
+            (
+                "UID:a DTSTART:20300601 RRULE:FREQ=MONTHLY;COUNT=3|UID:a RECURRENCE-ID;RANGE=THISANDFUTURE:20300701 DTSTART:20300702",
+                "2030-06-01 2030-07-02 2030-08-02",
+            ),
+            (
+                "DTSTART:20301224T230000Z DTEND:20301226T230000Z X-MICROSOFT-CDO-ALLDAYEVENT:TRUE",
+                "2030-12-25..2030-12-26",
+            ),
+            (
+                "DTSTART:20301225T000000Z DURATION:P1D|DTSTART:20300502T090000Z DURATION:P2D",
+                "2030-12-25",
+            ),
+            ("DTSTART:20301225T000000 DTEND:20301225T000000", "2030-12-25"),
+            ("DTSTART:20301224T120000 DTEND:20301228T080000", "2030-12-25..2030-12-27"),
+            ("DTSTART:20301225T000000 DTEND:20301225T235900", "2030-12-25"),
+            ("DTSTART:20301223 RRULE:FREQ=DAILY;UNTIL=20301224T235900Z", "2030-12-23 2030-12-24"),
+            ("DTSTART:20301223 RRULE:FREQ=DAILY;UNTIL=20301225T045959Z", "2030-12-23 2030-12-24"),
         ] {
             let read = holidays(&file(events), TODAY).unwrap();
             assert_eq!(read.sentences.join(" ").replace(" closed", ""), days, "{events}");
@@ -246,6 +346,23 @@ mod tests {
         assert_eq!(
             holidays(&titled, TODAY).unwrap().sentences,
             ["2030-05-01 closed # Mai,_Arbeit"]
+        );
+    }
+
+    // Goal: a fold within a letter garbles no title, and each event that is not entered whole is named.
+    #[test]
+    fn titles_are_whole_and_named() {
+        let text = file(
+            "DTSTART:20300815 SUMMARY:Mariä|DTSTART:20300502T090000Z SUMMARY:Lunch|DTSTART:20301224T120000 DTEND:20301226T000000 SUMMARY:Yule",
+        );
+        let (before, after) = text.as_bytes().split_at(text.find('ä').unwrap() + 1);
+        let read =
+            holidays(&crate::lines::decode(&[before, b"\r\n ", after].concat()).unwrap(), TODAY)
+                .unwrap();
+        assert_eq!(read.sentences, ["2030-08-15 closed # Mariä", "2030-12-25 closed # Yule"]);
+        assert!(
+            read.notes[0].ends_with("\"Lunch\"") && read.notes[1].contains("\"Yule\""),
+            "{read:?}"
         );
     }
 

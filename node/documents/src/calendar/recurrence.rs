@@ -1,6 +1,9 @@
 //! The days on which a whole-day event repeats: RRULE (RFC 5545 section 3.3.10).
 
-use jiff::{Span, civil::Date};
+use jiff::{
+    SignedDuration, Span,
+    civil::{Date, DateTime},
+};
 
 const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
 
@@ -149,13 +152,33 @@ fn placed_weekday(text: &str) -> Option<(i32, i32)> {
     Some((if place.is_empty() { 0 } else { place.parse().ok()? }, day))
 }
 
-/// The day of `20301225` or `20301225T000000Z`.
-pub(super) fn date(text: &str) -> Option<Date> {
-    Date::strptime("%Y%m%d", text.get(..8)?).ok()
+/// `20301225`, which means its midnight, or `20301225T093000`, with or without a Z.
+pub(super) fn moment(text: &str) -> Option<DateTime> {
+    let day = Date::strptime("%Y%m%d", text.get(..8)?).ok()?;
+    let timed = DateTime::strptime("%Y%m%dT%H%M%S", text.trim_end_matches('Z'));
+    Some(timed.unwrap_or_else(|_| day.into()))
 }
 
-/// The day of UNTIL. Outlook writes the last day's midnight in UTC, which east of Greenwich is on the day before.
+/// The day that begins at this moment of UTC in some time zone. East of Greenwich, that is the next one.
+fn day_beginning_at(utc: DateTime) -> Option<Date> {
+    if utc.minute() % 15 != 0 || utc.second() != 0 {
+        return None;
+    }
+    if utc.hour() > 10 { utc.date().tomorrow().ok() } else { Some(utc.date()) }
+}
+
+/// The day that a date or a midnight names. Outlook writes a midnight in UTC, without saying whose it is.
+pub(super) fn date(text: &str) -> Option<Date> {
+    let at = moment(text)?;
+    Some(if text.ends_with('Z') { day_beginning_at(at).unwrap_or(at.date()) } else { at.date() })
+}
+
+/// The day of UNTIL. Programs write the last day's midnight, its last minute or its last second.
 fn last_day(text: &str) -> Option<Date> {
-    let is_next_midnight = text.ends_with("00Z") && text.get(9..) >= Some("10");
-    if is_next_midnight { date(text)?.tomorrow().ok() } else { date(text) }
+    let at = moment(text)?;
+    let to_full_minute = SignedDuration::from_secs(60 - i64::from(at.second()));
+    match day_beginning_at(at.checked_add(to_full_minute).unwrap_or(at)) {
+        Some(next) if text.ends_with('Z') => next.yesterday().ok(),
+        _ => date(text),
+    }
 }
