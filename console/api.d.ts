@@ -139,7 +139,7 @@ export interface SeatReply { }
 export interface RemovePhoneRequest { name: string; idempotency_key: string; tenant: string; }
 export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; }
 export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; }
-export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; }
+export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; }
 export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
 export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; }
 export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; }
@@ -267,7 +267,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -293,7 +293,7 @@ export interface ListWaysReply { sign_on: boolean; }
 export interface WhoAmIRequest { }
 export interface SignInRequest { name: string; password: string; code: string; tenant: string; }
 export interface SignInReply { token: string; identity?: Identity; needs_code: boolean; }
-export interface BeginSignOnRequest { web_url: string; for_console: boolean; }
+export interface BeginSignOnRequest { web_url: string; for_console: boolean; asks_again: boolean; }
 export interface BeginSignOnReply { url: string; ticket: string; }
 export interface FinishSignOnRequest { ticket: string; code: string; }
 export interface SignOutRequest { }
@@ -302,8 +302,10 @@ export interface ChangePasswordRequest { password: string; new_password: string;
 export interface SetSecondFactorRequest { password: string; key: string; code: string; }
 export interface UserChangedReply { has_password: boolean; }
 export interface ListUsersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListSessionsReply { as_of?: AsOf; sessions: OpenSession[]; next_page_token: string; }
+export interface OpenSession { name: string; tenant: string; grant?: Grant; way: string; expires_utc_ms: number; }
 export interface ListUsersReply { as_of?: AsOf; users: User[]; next_page_token: string; }
-export interface User { name: string; tenant: string; grant?: Grant; has_password: boolean; has_second_factor: boolean; sessions: number; }
+export interface User { name: string; tenant: string; grant?: Grant; has_password: boolean; has_second_factor: boolean; sessions: number; is_locked: boolean; }
 export interface PutUserRequest { name: string; tenant: string; grant?: Grant; password: string; idempotency_key: string; }
 export interface UserRequest { name: string; tenant: string; idempotency_key: string; }
 export interface ListTokensRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
@@ -328,8 +330,8 @@ export interface RemoveHostRequest { host: string; tenant: string; idempotency_k
 export interface HostChangedReply { }
 export interface ListWebhooksRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListWebhooksReply { as_of?: AsOf; webhooks: Webhook[]; }
-export interface Webhook { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); state: string; failure: string; lag_ms: number; next_index: number; next_position: number; gaps: number; }
-export interface PutWebhookRequest { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); new_secret: boolean; start?: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; idempotency_key: string; }
+export interface Webhook { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); state: string; failure: string; lag_ms: number; next_index: number; next_position: number; gaps: number; header_name: string; }
+export interface PutWebhookRequest { name: string; tenant: string; url: string; kinds: string[]; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); new_secret: boolean; start?: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; idempotency_key: string; header?: string; }
 export interface PutWebhookReply { secret: string; }
 export interface WebhookRequest { name: string; tenant: string; idempotency_key: string; }
 export interface TestWebhookReply { failure: string; took_ms: number; }
@@ -542,6 +544,7 @@ export interface Calls {
   "Trunks.Test": [TestTrunkRequest, TestTrunkReply];
   "Users.EndSessions": [UserRequest, UserChangedReply];
   "Users.List": [ListUsersRequest, ListUsersReply];
+  "Users.ListSessions": [ListUsersRequest, ListSessionsReply];
   "Users.Put": [PutUserRequest, UserChangedReply];
   "Users.Remove": [UserRequest, UserChangedReply];
   "Users.RemoveSecondFactor": [UserRequest, UserChangedReply];

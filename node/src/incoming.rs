@@ -16,18 +16,18 @@ use std::{
 
 use futures_util::{Stream, stream};
 use parking_lot::Mutex;
+use tandem_callcontrol::settings::Network;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpStream},
 };
 use tonic::transport::server::{Connected, TcpConnectInfo};
 
+use crate::open_files::Shares;
+
 /// Cluster and API connections from one address.
 /// At the limit: further ones are closed.
 const PER_SOURCE_MAX: usize = 2_048;
-/// Connections to `[api] listen`, and to `[web] listen`.
-/// At the limit: further ones are closed.
-const CONNECTIONS_MAX: usize = 16_384;
 /// Time for a connection to `[api] listen` to show a credential.
 /// At the limit: it is closed.
 const STRANGERS_STAY: Duration = Duration::from_secs(120);
@@ -66,8 +66,15 @@ pub(crate) fn visitors(
     setting: &'static str,
     listener: TcpListener,
 ) -> impl Stream<Item = io::Result<Connection<Visitor>>> {
-    stream::unfold(Port::new(setting, listener, PER_SOURCE_MAX), |mut port| async move {
-        let (stream, from, place) = port.next_of_anybody().await;
+    let port = Port::of_anybody(
+        setting,
+        listener,
+        PER_SOURCE_MAX,
+        Shares::of_this_process().api,
+        Vec::new(),
+    );
+    stream::unfold(port, |mut port| async move {
+        let (stream, from, place) = port.next().await;
         let info = Visitor { source: from.ip(), is_known: Arc::default() };
         let stay = Some((Instant::now() + STRANGERS_STAY, Arc::clone(&info.is_known)));
         Some((Ok(Connection { stream, info, stay, _place: place }), port))
@@ -90,6 +97,9 @@ impl Visitor {
 /// A listening socket that takes only so many connections from one address.
 pub(crate) struct Port {
     per_source_max: usize,
+    connections_max: usize,
+    /// These stand for many clients, so only `connections_max` limits them.
+    proxies: Vec<Network>,
     setting: &'static str,
     listener: TcpListener,
     sources: Sources,
@@ -98,18 +108,26 @@ pub(crate) struct Port {
 
 impl Port {
     pub(crate) fn new(setting: &'static str, listener: TcpListener, per_source_max: usize) -> Self {
-        Self { per_source_max, setting, listener, sources: Sources::default(), said: None }
+        Self::of_anybody(setting, listener, per_source_max, usize::MAX, Vec::new())
     }
 
-    /// The same as [`Self::next`] for a port that strangers can use: together they must leave files for calls.
-    pub(crate) async fn next_of_anybody(&mut self) -> (TcpStream, SocketAddr, Place) {
-        loop {
-            let taken = self.next().await;
-            // The port and each place hold one reference.
-            if Arc::strong_count(&self.sources) <= CONNECTIONS_MAX + 1 {
-                return taken;
-            }
-            self.say(&format!("it has {CONNECTIONS_MAX} connections: no more are taken"));
+    /// A port that strangers can use. Together they must leave files for calls, and one must leave room for others.
+    pub(crate) fn of_anybody(
+        setting: &'static str,
+        listener: TcpListener,
+        per_source_max: usize,
+        connections_max: usize,
+        proxies: Vec<Network>,
+    ) -> Self {
+        let per_source_max = per_source_max.min(connections_max / 2);
+        Self {
+            per_source_max,
+            connections_max,
+            proxies,
+            setting,
+            listener,
+            sources: Sources::default(),
+            said: None,
         }
     }
 
@@ -117,9 +135,18 @@ impl Port {
     pub(crate) async fn next(&mut self) -> (TcpStream, SocketAddr, Place) {
         loop {
             match self.listener.accept().await {
+                // The port and each place hold one reference.
+                Ok(_) if Arc::strong_count(&self.sources) > self.connections_max => {
+                    self.say(&format!(
+                        "it has {} connections: no more are taken",
+                        self.connections_max
+                    ));
+                }
                 Ok((stream, from)) => {
-                    let place =
-                        Place::take(&self.sources, network_of(from.ip()), self.per_source_max);
+                    let is_proxy =
+                        self.proxies.iter().any(|proxy| proxy.contains(from.ip().to_canonical()));
+                    let most = if is_proxy { self.connections_max } else { self.per_source_max };
+                    let place = Place::take(&self.sources, network_of(from.ip()), most);
                     // Answers leave at once. Otherwise one that follows another closely, as those to a leader's
                     // entries do, waits until the first was acknowledged: between cities two round trips more for a
                     // commit.

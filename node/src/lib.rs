@@ -19,6 +19,7 @@ mod incoming;
 pub mod keys;
 pub mod metrics;
 pub mod node_config;
+mod open_files;
 pub mod outbound;
 pub mod phones;
 pub mod prompts;

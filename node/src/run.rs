@@ -58,6 +58,12 @@ use crate::{
 /// How often a connection of a peer or operator is tested.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
+/// Calls and streams at once on one connection to `[api] listen`.
+/// At the limit: the client holds further ones back.
+const API_STREAMS_MAX: u32 = 1_024;
+/// Streams of one such connection that break the rules of HTTP/2. tonic sets no limit by itself (RUSTSEC-2024-0003).
+const API_RESETS_MAX: usize = 1_024;
+
 /// Runs a node until it is told to stop.
 ///
 /// # Errors
@@ -299,7 +305,10 @@ fn serve_operators(
     let incoming = tls.accept(Callers::Anybody, visitors("[api] listen", listener));
     let failed = failed.clone();
     tokio::spawn(async move {
-        if let Err(error) = server().serve_with_incoming(calls, incoming).await {
+        let server = server()
+            .max_concurrent_streams(API_STREAMS_MAX)
+            .http2_max_local_error_reset_streams(Some(API_RESETS_MAX));
+        if let Err(error) = server.serve_with_incoming(calls, incoming).await {
             failed.send_replace(Some(Exit::Port(format!("[api] listen broke: {error}"))));
         }
     });

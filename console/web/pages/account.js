@@ -8,6 +8,7 @@ import { replace } from "../lib/route.js";
 import { keepSession, session } from "../lib/session.js";
 import { card, facts, html, page } from "../lib/ui.js";
 import { t } from "../texts.js";
+import { SIGNED_OUT } from "./sign-in.js";
 
 const THEME = "tandem.theme";
 
@@ -21,6 +22,7 @@ async function signOut() {
   } finally {
     // Whoever leaves a shared computer is signed out of it, also when no node answers.
     sessionStorage.clear();
+    localStorage.setItem(SIGNED_OUT, "yes");
     keepSession(null);
     replace("#/");
   }

@@ -14,11 +14,15 @@ import { t } from "../texts.js";
 /** Only the tab that has begun a sign-on can finish it, so a link from somebody else signs nobody in. */
 const BEGUN = "tandem.sign-on";
 
+/** After a sign-out the provider may still know the person before, so it is told to ask until somebody has signed on. */
+export const SIGNED_OUT = "tandem.signed-out";
+
 /** @param {SignInReply} reply */
 const begin = ({ token, identity }) => identity && keepSession({ token, identity });
 
 async function signOn() {
-  const { url, ticket } = await once("Sessions.BeginSignOn", { web_url: location.origin, for_console: true });
+  const request = { web_url: location.origin, for_console: true, asks_again: SIGNED_OUT in localStorage };
+  const { url, ticket } = await once("Sessions.BeginSignOn", request);
   sessionStorage.setItem(BEGUN, JSON.stringify({ ticket, address: location.hash }));
   location.assign(url);
 }
@@ -30,6 +34,7 @@ async function finishSigningOn() {
   if (!begun) throw new Error(t.signIn.notBegun);
   if (!code) throw new Error(t.signIn.providerRefused(error));
   begin(await once("Sessions.FinishSignOn", { ticket: begun.ticket, code }));
+  localStorage.removeItem(SIGNED_OUT);
 }
 
 export function SignIn() {

@@ -466,6 +466,10 @@ pub struct TlsPeer {
     pub networks: Arc<[Network]>,
     /// One of them is enough.
     pub names: Vec<HostName>,
+    /// If there are any, its certificate must have one of them, and the names do not count.
+    pub fingerprints: Vec<tandem_routing::trunk::Fingerprint>,
+    /// True when it is not shown our certificate on the connections that we open.
+    pub withholds_certificate: bool,
     /// True when it must show its certificate also on the connections that it opens.
     pub is_mutual: bool,
 }

@@ -284,9 +284,11 @@ impl Command {
             Self::Attributed(attributed) => return attributed.command.fingerprint(),
             Self::Access(access) => {
                 let mut access = access.clone();
-                access.secret_mut().into_iter().for_each(blank);
+                access.secrets_mut().for_each(blank);
                 // "From now" is a later place when it is repeated.
-                if let AccessCommand::PutWebhook(spec) = &mut *access {
+                if let AccessCommand::PutWebhook(spec)
+                | AccessCommand::PutWebhookWithHeader(spec, _) = &mut *access
+                {
                     spec.from = None;
                 }
                 encode(&Self::Access(access))

@@ -213,6 +213,14 @@ pub const TOKENS_PER_TENANT_MAX: usize = 1_000;
 /// Age of a session.
 /// At the limit: the person signs in again.
 pub const SESSION_MS: u64 = 12 * 3_600_000;
+/// Wrong one-time codes of one user in a row, at all nodes together.
+/// At the limit: the user cannot sign in until an administrator gives them a new password.
+pub const WRONG_CODES_MAX: u32 = 20;
+/// Removed tenants whose names are kept for bills.
+/// At the limit: the records and figures of the earliest go by its id.
+pub const FORMER_TENANTS_MAX: usize = 10_000;
+/// Erased contacts that one command makes events of.
+pub const ERASED_CONTACTS_TOLD_MAX: usize = 256;
 /// Sessions of one person.
 /// At the limit: the oldest ends.
 pub const SESSIONS_PER_USER_MAX: usize = 20;

@@ -23,7 +23,10 @@ use tandem_routing::{
 };
 
 use crate::{
-    access::{AllowedHost, Provider, Token, User, VersionAuthors, WebAddress, Webhook},
+    access::{
+        AllowedHost, FormerTenant, Hire, Provider, Token, User, VersionAuthors, WebAddress,
+        Webhook, WebhookHeader, WrongCodes,
+    },
     alone::{
         AwayAgent, Contest, ContestOrigin, EarlierBinding, FormerStandby, HourBefore, Standby,
         Stint,
@@ -222,6 +225,10 @@ machine_tables! {
             consulted_emergencies: ConsultedEmergency { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
             /// A lone site promises no callbacks.
             registered_callers: RegisteredCaller { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            hires: Hire { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            former_tenants: FormerTenant { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            wrong_codes: WrongCodes { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            webhook_headers: WebhookHeader { alone: Read, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -478,6 +485,7 @@ impl Machine {
             self.compose(composed, events);
         }
         self.keep_records(events.get(event_count..).unwrap_or_default());
+        self.follow_identities();
         self.withhold_figures();
     }
 

@@ -1,11 +1,17 @@
 //! Exactly once (R9): applies a new command, and answers a repeated one with its stored reply.
 
-use tandem_routing::{table::Row, time::Millis};
+use tandem_routing::{
+    command::{Command as QueueCommand, Enqueue},
+    table::Row,
+    time::Millis,
+    versions::INTEGRATIONS_SINCE,
+};
 
 use crate::{
     command::{
         Command, EncodedOutcomes, Envelope, Outcome, Rejection, decode_outcome, encode_outcome,
     },
+    history::HistoryCommand,
     ids::{Epoch, NodeId},
     limits::{
         IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_KEYS_PER_TENANT_MAX, IDEMPOTENCY_MS, REPLY_ROW_BYTES,
@@ -72,10 +78,13 @@ impl Machine {
     /// The same key applies once while it is remembered, and stands for one command.
     fn admit_key(&self, envelope: &Envelope) -> Admission {
         let Some(key) = &envelope.idempotency else { return Admission::New };
+        // The first try may have come under an older machine version.
+        let is_repeat = |row: &IdempotencyRow| {
+            row.fingerprint == self.fingerprint_of(&envelope.command)
+                || row.fingerprint == envelope.command.fingerprint()
+        };
         match self.idempotency.get(key) {
-            Some(row) if row.fingerprint == envelope.command.fingerprint() => {
-                Admission::Settled(known(&row.outcome))
-            }
+            Some(row) if is_repeat(row) => Admission::Settled(known(&row.outcome)),
             Some(_) => Admission::Settled(Err(Rejection::IdempotencyKeyMustFit)),
             None if self.idempotency.len() >= IDEMPOTENCY_KEYS_MAX => {
                 let (what, limit) = ("remembered idempotency keys", IDEMPOTENCY_KEYS_MAX as u64);
@@ -87,6 +96,15 @@ impl Machine {
                 Admission::Settled(Err(Rejection::LimitReached { what, limit }))
             }
             None => Admission::New,
+        }
+    }
+
+    fn fingerprint_of(&self, command: &Command) -> u128 {
+        match as_asked(command) {
+            Some(asked) if self.header().machine_version >= INTEGRATIONS_SINCE => {
+                asked.fingerprint()
+            }
+            _ => command.fingerprint(),
         }
     }
 
@@ -109,7 +127,7 @@ impl Machine {
         }
         let row = IdempotencyRow {
             key: key.clone(),
-            fingerprint: envelope.command.fingerprint(),
+            fingerprint: self.fingerprint_of(&envelope.command),
             outcome: encode_outcome(outcome),
             expires: self.queue.now() + Millis(IDEMPOTENCY_MS),
         };
@@ -188,6 +206,30 @@ impl Machine {
         if let Some(row) = self.idempotency.remove(key) {
             self.index.remove_idempotency(row);
         }
+    }
+}
+
+/// A command without what its node has filled in, which differs when the request is repeated later or elsewhere.
+/// `None` for a command in which nothing is filled in.
+fn as_asked(command: &Command) -> Option<Command> {
+    match command {
+        Command::Attributed(attributed) => as_asked(&attributed.command),
+        Command::Queue(QueueCommand::EnqueueWritten { enqueue, channel }) => {
+            let enqueue = Enqueue { ingress: enqueue.called.clone(), ..enqueue.clone() };
+            Some(Command::Queue(QueueCommand::EnqueueWritten { enqueue, channel: *channel }))
+        }
+        Command::History(history) => match &**history {
+            HistoryCommand::SetOutcome { outcome, .. }
+            | HistoryCommand::GiveOutcome { outcome, .. } => {
+                Some(HistoryCommand::SetOutcome { outcome: outcome.clone(), ended: None }.into())
+            }
+            HistoryCommand::EraseCaller { tenant, spellings } => {
+                let spellings = spellings.iter().take(1).cloned().collect();
+                Some(HistoryCommand::EraseCaller { tenant: *tenant, spellings }.into())
+            }
+            _ => None,
+        },
+        _ => None,
     }
 }
 

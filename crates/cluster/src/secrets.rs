@@ -9,7 +9,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    access::{AllowedHost, Provider, SecretKind, User, Webhook},
+    access::{AllowedHost, Provider, SecretKind, User, Webhook, WebhookHeader},
     calls::{
         binding::{Credential, credential_context},
         phone::{Pin, pin_context},
@@ -107,6 +107,20 @@ impl Secretive for Webhook {
     }
 }
 
+impl Secretive for WebhookHeader {
+    fn secrets(&self) -> impl Iterator<Item = &Sealed> {
+        [&self.header.value].into_iter()
+    }
+
+    fn secrets_mut(&mut self) -> impl Iterator<Item = &mut Sealed> {
+        [&mut self.header.value].into_iter()
+    }
+
+    fn context(&self, _: &Sealed, _: &Machine) -> Option<Vec<u8>> {
+        Some(SecretKind::WebhookHeader.context(self.tenant, self.webhook.as_str()))
+    }
+}
+
 fn listed<R: Secretive>(table: &Table<R>, machine: &Machine) -> Vec<(Vec<u8>, Sealed)> {
     let all = table.iter().flat_map(|row| row.secrets().map(move |secret| (row, secret)));
     all.filter_map(|(row, secret)| Some((row.context(secret, machine)?, secret.clone()))).collect()
@@ -136,6 +150,7 @@ impl Machine {
             listed(self.provider_table(), self),
             listed(self.allowed_hosts(), self),
             listed(self.webhooks(), self),
+            listed(self.webhook_headers(), self),
         ]
         .concat()
     }

@@ -9,10 +9,10 @@ use tandem_routing::{
     command::DeclineCause,
     versions::{
         ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE,
-        EARLIER_BINDINGS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, LOOPS_SINCE,
-        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE,
-        REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, SUCCESSION_SINCE,
-        TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        EARLIER_BINDINGS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE,
+        INTEGRATIONS_SINCE, LOOPS_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
+        PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE,
+        RUNNING_EMERGENCIES_SINCE, SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -170,12 +170,19 @@ impl Command {
                 | AccessCommand::ReportDeliveries(_)
                 | AccessCommand::SetWebAddress(_)
                 | AccessCommand::Note(_) => ACCESS_SINCE,
+                AccessCommand::CountWrongCode(_) | AccessCommand::ReplaceSecondFactor { .. } => {
+                    IDENTITIES_SINCE
+                }
+                AccessCommand::PutWebhookWithHeader(..) => INTEGRATIONS_SINCE,
             },
             Self::History(command) => match **command {
                 HistoryCommand::SetOutcome { .. }
                 | HistoryCommand::EraseCaller { .. }
                 | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
                 HistoryCommand::ReportRefused(_) => REFUSALS_SINCE,
+                HistoryCommand::GiveOutcome { .. } | HistoryCommand::TellErased { .. } => {
+                    INTEGRATIONS_SINCE
+                }
             },
             Self::Schedule(command) => match **command {
                 ScheduleCommand::Put { .. }

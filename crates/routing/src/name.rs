@@ -102,6 +102,46 @@ impl CallerNumber {
         &self.0
     }
 
+    /// True when both name one caller. Programs write a number with blanks and dashes, and an address in any letter
+    /// case or behind its owner's name. Other texts must be equal, because chat services tell users apart by letter case.
+    #[must_use]
+    pub fn is_same_caller(&self, other: &Self) -> bool {
+        // What has no sign that counts is not the same as a withheld number.
+        let has_signs = || self.signs_that_count().next().is_some();
+        self.0 == other.0 || self.signs_that_count().eq(other.signs_that_count()) && has_signs()
+    }
+
+    /// True when one of these spellings names this caller.
+    #[must_use]
+    pub fn is_among(&self, spellings: &[Self]) -> bool {
+        spellings.iter().any(|spelling| self.is_same_caller(spelling))
+    }
+
+    fn signs_that_count(&self) -> impl Iterator<Item = char> {
+        let text = self.0.trim();
+        let in_brackets = text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<'));
+        let text = match in_brackets {
+            Some((_, address)) if address.contains('@') => address,
+            _ => text,
+        };
+        let text = text.strip_prefix("mailto:").or(text.strip_prefix("tel:")).unwrap_or(text);
+        let is_separator = |sign: char| sign.is_whitespace() || "-./()".contains(sign);
+        let is_number =
+            text.chars().all(|sign| sign.is_ascii_digit() || sign == '+' || is_separator(sign))
+                && text.bytes().filter(u8::is_ascii_digit).count() > HIDDEN_DIGITS
+                && text.parse::<std::net::Ipv4Addr>().is_err();
+        let is_address = text.contains('@');
+        // In "+44 (0)20", the zero is dialled only within the country.
+        let (head, tail) = match text.split_once("(0)") {
+            Some(parts) if is_number && text.starts_with('+') => parts,
+            _ => (text, ""),
+        };
+        let signs = head.chars().chain(tail.chars());
+        signs.filter(move |sign| !(is_number && is_separator(*sign))).map(move |sign| {
+            if is_address { sign.to_lowercase().next().unwrap_or(sign) } else { sign }
+        })
+    }
+
     /// True when the caller withheld the number.
     #[must_use]
     pub fn is_withheld(&self) -> bool {
@@ -152,6 +192,32 @@ fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str>, D::Error
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: the spellings of a number or an address are one caller, and ids that only look alike are two.
+    #[test]
+    fn spellings_are_one_caller() {
+        let is_same = |one, other| CallerNumber::new(one).is_same_caller(&CallerNumber::new(other));
+        for other in ["+44 1632 960555", "+44 (0)1632-960.555", "tel:+44-1632-960555"] {
+            assert!(is_same("+441632960555", other), "{other}");
+        }
+        for other in
+            ["Jö.Doe@Mail.example", " mailto:JÖ.doe@mail.example", "Doe, Jo <jö.doe@mail.example>"]
+        {
+            assert!(is_same("jö.doe@mail.example", other), "{other}");
+        }
+        for (one, other) in [
+            ("+441632960555", "+44163296055"),
+            ("jo.doe@mail.example", "jodoe@mail.example"),
+            ("visitor-aB3", "visitor-Ab3"),
+            ("192.0.21.11", "192.0.211.1"),
+            ("12-345", "123-45"),
+            ("Al <unknown>", "Jo <unknown>"),
+            ("Mailer-Daemon <>", ""),
+            ("tel:", ""),
+        ] {
+            assert!(!is_same(one, other), "{one}");
+        }
+    }
 
     // Goal: names are safe to print anywhere; the edges of the length hold and break.
     #[test]

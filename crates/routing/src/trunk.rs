@@ -21,6 +21,8 @@ pub struct Trunk {
     pub encryption: Encryption,
     /// `None`: any of the hosts, or the domain.
     pub certificate_name: Option<Host>,
+    pub certificate_fingerprints: Vec<Fingerprint>,
+    pub withhold_certificate: bool,
     pub mutual_tls: bool,
     pub accept_from: Vec<Network>,
     /// Empty: all sites.
@@ -132,6 +134,10 @@ impl Trunk {
             transport: chosen(Transport::ALL, &trunk::TRANSPORT, values),
             encryption: Encryption::of(values.get(trunk::ENCRYPTION.key)),
             certificate_name: text(&trunk::CERTIFICATE_NAME).and_then(Host::parse),
+            certificate_fingerprints: texts(&trunk::CERTIFICATE_FINGERPRINTS)
+                .filter_map(Fingerprint::parse)
+                .collect(),
+            withhold_certificate: is_set(&trunk::WITHHOLD_CERTIFICATE),
             mutual_tls: is_set(&trunk::MUTUAL_TLS),
             accept_from: texts(&trunk::ACCEPT_FROM).filter_map(Network::parse).collect(),
             sites: texts(&trunk::SITES).filter_map(|site| site.parse().ok()).collect(),
@@ -245,6 +251,30 @@ fn dns_name(text: &str) -> Option<String> {
 /// Stricter than `parse`, which takes a sign.
 fn digits<T: std::str::FromStr>(text: &str) -> Option<T> {
     text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok())?
+}
+
+/// The SHA-256 of a certificate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Fingerprint(pub [u8; 32]);
+
+impl Fingerprint {
+    /// Reads hexadecimal digits in any letter case, with or without colons.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let digits = text.chars().filter(|sign| *sign != ':').map(|sign| sign.to_digit(16));
+        let digits: [u32; 64] = digits.collect::<Option<Vec<_>>>()?.try_into().ok()?;
+        let mut bytes = [0; 32];
+        for (byte, pair) in bytes.iter_mut().zip(digits.chunks(2)) {
+            *byte = u8::try_from(pair.iter().fold(0, |sum, digit| sum * 16 + digit)).ok()?;
+        }
+        (text.len() < 3 * bytes.len()).then_some(Self(bytes))
+    }
+}
+
+impl fmt::Display for Fingerprint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0.map(|byte| format!("{byte:02X}")).join(":"))
+    }
 }
 
 /// Addresses that begin alike: `192.0.2.0/24`, or one address.

@@ -126,3 +126,10 @@ pub const MERGED_COURSE_SINCE: u16 = 20;
 pub const NUMBER_PLANS_SINCE: u16 = 21;
 /// The log knows the emergency calls that run, and an agent can consult an emergency number.
 pub const RUNNING_EMERGENCIES_SINCE: u16 = 21;
+/// Credentials end with their agent, and removed tenants keep their names. Wrong one-time codes are counted.
+pub const IDENTITIES_SINCE: u16 = 21;
+/// A repeat is known by what was asked, and a plan by its own tenant. Outcomes and erasures are events, and a webhook
+/// can have a header.
+pub const INTEGRATIONS_SINCE: u16 = 21;
+/// A trunk can name its carrier's certificate by a fingerprint, and withhold the node's.
+pub const PINNED_CERTIFICATES_SINCE: u16 = 21;

@@ -29,7 +29,7 @@ const ASK_EVERY: Duration = Duration::from_millis(500);
 pub(super) enum Command {
     /// Find the records of ended contacts, the latest first, and export them.
     #[command(
-        after_help = "Examples:\n  tandem contact search --from today --queue sales --outcome abandoned\n  tandem contact search --caller '+44 20 7946 0089'\n  tandem contact search --from 2026-11-01 --to 2026-11-30 --csv > november.csv\n  tandem contact search --from 2026-11-01 --to 2026-11-30 --all-tenants --totals"
+        after_help = "Examples:\n  tandem contact search --from today --queue sales --outcome abandoned\n  tandem contact search --caller '+44 20 7946 0089'\n  tandem contact search --from 2026-11-01 --to 2026-11-30 --csv > november.csv\n  tandem contact search --ended-from 2026-11-01 --ended-to 2026-11-30 --all-tenants --totals"
     )]
     Search(Search),
     /// Give a live or ended contact an outcome code and a note.
@@ -72,6 +72,12 @@ pub(super) struct Search {
     /// Only contacts that began before this time. A date without a time includes that whole day.
     #[arg(long, value_name = "TIME", value_parser = stats::to)]
     to: Option<Timestamp>,
+    /// Only contacts that ended at or after this time. Exports by the end miss no contact that was still open.
+    #[arg(long, value_name = "TIME", value_parser = stats::from)]
+    ended_from: Option<Timestamp>,
+    /// Only contacts that ended before this time. A date without a time includes that whole day.
+    #[arg(long, value_name = "TIME", value_parser = stats::to)]
+    ended_to: Option<Timestamp>,
     /// Only contacts that passed this queue.
     #[arg(long)]
     queue: Option<String>,
@@ -209,10 +215,14 @@ async fn erasures(session: &Session, consistency: i32) -> Result<api::ListErasur
 }
 
 async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliError> {
-    if asked.from.zip(asked.to).is_some_and(|(from, to)| from >= to) {
-        return Err(CliError::Refused(
-            "--to is not after --from: there is nothing between".to_owned(),
-        ));
+    for (from, to, name) in
+        [(asked.from, asked.to, ""), (asked.ended_from, asked.ended_to, "ended-")]
+    {
+        if from.zip(to).is_some_and(|(from, to)| from >= to) {
+            return Err(CliError::Refused(format!(
+                "--{name}to is not after --{name}from: there is nothing between"
+            )));
+        }
     }
     let numbers =
         if asked.show_numbers { api::CallerNumbers::Shown } else { api::CallerNumbers::Hidden };
@@ -222,6 +232,8 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
         all_tenants: asked.all_tenants,
         from_utc_ms: utc_ms(asked.from),
         to_utc_ms: asked.to.map_or(0, |to| utc_ms(Some(to)).max(1)),
+        ended_from_utc_ms: utc_ms(asked.ended_from),
+        ended_to_utc_ms: asked.ended_to.map_or(0, |to| utc_ms(Some(to)).max(1)),
         queue: asked.queue.unwrap_or_default(),
         agent: asked.agent.unwrap_or_default(),
         outcome: asked.outcome.unwrap_or_default(),
@@ -248,8 +260,8 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
                 total.billable_s += record.billable_s;
             }
         } else if asked.csv {
-            // Excel reads notes as UTF-8 only behind a byte order mark.
-            let mark = if head.is_some() && asked.show_numbers { "\u{feff}" } else { "" };
+            // Excel reads notes and masked numbers as UTF-8 only behind a byte order mark.
+            let mark = if head.is_some() { "\u{feff}" } else { "" };
             output::write_csv(
                 mark,
                 head.take().into_iter().chain(page.records.into_iter().map(cells)).map(Vec::from),
@@ -328,7 +340,7 @@ fn table(reply: &api::SearchContactsReply) -> String {
     )
 }
 
-const COLUMNS: [&str; 19] = [
+const COLUMNS: [&str; 21] = [
     "contact",
     "tenant",
     "began",
@@ -348,9 +360,11 @@ const COLUMNS: [&str; 19] = [
     "direction",
     "result",
     "placed_by",
+    "began_utc",
+    "ended_utc",
 ];
 
-fn cells(row: api::ContactRecord) -> [String; 19] {
+fn cells(row: api::ContactRecord) -> [String; 21] {
     [
         row.id,
         row.tenant,
@@ -371,5 +385,7 @@ fn cells(row: api::ContactRecord) -> [String; 19] {
         row.direction,
         row.result,
         row.placed_by,
+        stats::in_utc(row.began_utc_ms),
+        stats::in_utc(row.ended_utc_ms),
     ]
 }

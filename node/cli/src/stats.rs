@@ -206,7 +206,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             let cells = |row: &OutgoingInterval| {
                 outgoing_cells(row, cell_of_time(row.start_utc_ms), |ms| seconds(Some(ms)))
             };
-            return output::csv(head, reply.outgoing.iter().map(cells));
+            return csv(head, reply.outgoing.iter().map(|row| (row.start_utc_ms, cells(row))));
         }
         let (began, head) = (
             Began::of(&reply, arguments.by),
@@ -231,9 +231,17 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         match (arguments.csv, of_agents, arguments.sites) {
             (false, true, _) => output::print(form, reply, |reply| agents(reply, arguments.by)),
             (false, ..) => output::print(form, reply, |reply| text(reply, called, arguments.by)),
-            (_, true, _) => output::csv(AGENT_COLUMNS, reply.agents.iter().map(agent_cells)),
-            (_, _, true) => output::csv(SITE_COLUMNS, reply.sites.iter().map(site_cells)),
-            _ => output::csv(queue_columns, reply.queues.iter().map(queue_cells)),
+            (_, true, _) => csv(
+                AGENT_COLUMNS,
+                reply.agents.iter().map(|row| (row.start_utc_ms, agent_cells(row))),
+            ),
+            (_, _, true) => {
+                csv(SITE_COLUMNS, reply.sites.iter().map(|row| (row.start_utc_ms, site_cells(row))))
+            }
+            _ => csv(
+                queue_columns,
+                reply.queues.iter().map(|row| (row.start_utc_ms, queue_cells(row))),
+            ),
         }
     };
     let subject = match (of_agents, arguments.sites) {
@@ -293,6 +301,22 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         }
         print(&reply)
     })
+}
+
+/// Prints figures for a spreadsheet, each row with its beginning in UTC behind its own cells.
+fn csv<const N: usize>(
+    head: [&str; N],
+    rows: impl Iterator<Item = (u64, [String; N])>,
+) -> Result<(), CliError> {
+    let head = head.into_iter().chain(["began_utc"]).map(str::to_owned).collect();
+    let rows = rows.map(|(utc_ms, cells)| cells.into_iter().chain([in_utc(utc_ms)]).collect());
+    output::write_csv("", [head].into_iter().chain(rows))
+}
+
+/// A time for exports. Local times repeat when summer time ends, and do not say where they are local.
+pub(super) fn in_utc(utc_ms: u64) -> String {
+    let at = i64::try_from(utc_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    at.map(|at| format!("{at:.0}")).unwrap_or_default()
 }
 
 pub(super) fn utc_ms(at: Option<Timestamp>) -> u64 {

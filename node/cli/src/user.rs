@@ -71,6 +71,12 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
+    /// List who is signed in now, also through the identity provider: everybody, or the people of --tenant.
+    #[command(after_help = "Example:\n  tandem user sessions")]
+    Sessions {
+        #[command(flatten)]
+        reading: Reading,
+    },
     /// Remove a user and end their sessions. Tokens that they have created stay.
     #[command(after_help = "Example:\n  tandem user remove ada")]
     Remove {
@@ -91,6 +97,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         let reply = match arguments.command {
             Command::List { reading } => {
                 return output::print(form, &list(&session, &reading).await?, table);
+            }
+            Command::Sessions { reading } => {
+                return output::print(form, &sessions(&session, &reading).await?, sessions_table);
             }
             Command::Put { name, grant, password_file } => {
                 let password =
@@ -178,13 +187,49 @@ async fn second_factor(session: &Session) -> Result<api::UserChangedReply, CliEr
     session.change(&request, SessionsClient::set_second_factor).await
 }
 
-async fn list(session: &Session, reading: &Reading) -> Result<api::ListUsersReply, CliError> {
-    let mut request = api::ListUsersRequest {
+fn first_page(session: &Session, reading: &Reading) -> api::ListUsersRequest {
+    api::ListUsersRequest {
         consistency: reading.consistency.into(),
         tenant: session.named_tenant(),
         page_size: PAGE,
         page_token: String::new(),
-    };
+    }
+}
+
+async fn sessions(
+    session: &Session,
+    reading: &Reading,
+) -> Result<api::ListSessionsReply, CliError> {
+    let mut request = first_page(session, reading);
+    let mut all = session.look(&request, UsersClient::list_sessions).await?;
+    while !all.next_page_token.is_empty() {
+        request.page_token = all.next_page_token;
+        let page = session.look(&request, UsersClient::list_sessions).await?;
+        all.sessions.extend(page.sessions);
+        all.next_page_token = page.next_page_token;
+    }
+    all.sessions
+        .sort_by_cached_key(|open| (open.tenant.clone(), open.name.clone(), open.expires_utc_ms));
+    Ok(all)
+}
+
+fn sessions_table(reply: &api::ListSessionsReply) -> String {
+    let rows = reply.sessions.iter().map(|open| {
+        let [role, tenant, rights] = grant::cells(&open.tenant, open.grant.as_ref());
+        [
+            open.name.clone(),
+            open.way.clone(),
+            role,
+            tenant,
+            rights,
+            super::stats::in_utc(open.expires_utc_ms),
+        ]
+    });
+    output::table(["who", "by", "role", "tenant", "rights", "until"], rows)
+}
+
+async fn list(session: &Session, reading: &Reading) -> Result<api::ListUsersReply, CliError> {
+    let mut request = first_page(session, reading);
     let mut all = session.look(&request, UsersClient::list).await?;
     while !all.next_page_token.is_empty() {
         request.page_token = all.next_page_token;
@@ -201,6 +246,7 @@ fn table(reply: &api::ListUsersReply) -> String {
         let sign_in = match (user.has_password, user.has_second_factor) {
             (false, _) => "no password",
             (true, false) => "password",
+            (true, true) if user.is_locked => "locked by wrong codes",
             (true, true) => "password and code",
         };
         [user.name.clone(), role, tenant, rights, sign_in.to_owned(), user.sessions.to_string()]

@@ -1,6 +1,6 @@
 //! `tandem webhook`.
 
-use std::time::Duration;
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use tandem_node::rpc::webhooks_client::WebhooksClient;
@@ -42,12 +42,19 @@ enum Command {
         /// Whether events have callers' numbers in full.
         #[arg(long, value_enum, default_value_t = Callers::Hidden)]
         callers: Callers,
-        /// Send from this place on, also what was sent before [default: a new webhook begins now, an old one goes on].
+        /// Log index at which to begin. Events that were delivered already are sent again [default: a new webhook begins now, an old one goes on].
         #[arg(long, value_name = "INDEX|oldest|now", value_parser = place)]
         from: Option<Place>,
         /// Print a new secret. The old one signs too for 24 hours.
         #[arg(long)]
         new_secret: bool,
+        /// File with one secret header for each request, as "Authorization: Bearer 3f9a", or - for standard input.
+        /// Without it, an earlier header stays while the host does.
+        #[arg(long, value_name = "FILE")]
+        header_file: Option<PathBuf>,
+        /// Send no such header any more.
+        #[arg(long, conflicts_with = "header_file")]
+        no_header: bool,
     },
     /// List webhooks with their lag: all of them, or those of --tenant.
     #[command(after_help = "Example:\n  tandem webhook list")]
@@ -78,7 +85,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let (tenant, idempotency_key) = (session.named_tenant(), session.key());
     block_on(async {
         match arguments.command {
-            Command::Put { name, url, kind, callers, from, new_secret } => {
+            Command::Put { name, url, kind, callers, from, new_secret, header_file, no_header } => {
+                let header =
+                    header_file.map(|file| super::agent::secret("header", &file)).transpose()?;
                 let (_, index, position) = from.unwrap_or(Place::Now).parts();
                 let request = api::PutWebhookRequest {
                     name,
@@ -87,6 +96,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     kinds: kind,
                     caller_numbers: api::CallerNumbers::from(callers).into(),
                     new_secret,
+                    header: header.or(no_header.then(String::new)),
                     start: from.map(|from| from.parts().0.into()),
                     index,
                     position,

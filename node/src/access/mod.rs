@@ -1,5 +1,6 @@
 //! Who makes a call, and the means by which a node finds that out. `api::gate` uses them for every call.
 
+pub(crate) mod id_token;
 pub(crate) mod notes;
 pub(crate) mod passwords;
 pub(crate) mod provider;

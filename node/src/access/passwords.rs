@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 use tonic::Status;
 
 use super::rates::Rate;
-use crate::{background, entropy::random_bytes, incoming::network_of};
+use crate::{api::reason::node_busy, background, entropy::random_bytes, incoming::network_of};
 
 /// Characters of a user's password at least (PCI DSS 4, 8.3.6). Nothing else is asked of it (NIST SP 800-63B).
 const PASSWORD_CHARACTERS_MIN: usize = 12;
@@ -87,9 +87,7 @@ impl Passwords {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Status> {
         let _place = self.waiting.try_acquire().map_err(|_| {
-            Status::resource_exhausted(
-                "too many people are signing in at this node; try again, or ask another node",
-            )
+            node_busy("too many people are signing in at this node; try again, or ask another node")
         })?;
         let turn = Arc::clone(&self.turns).acquire_owned().await;
         // The work goes on when its caller gives up, so the turn ends with the work.

@@ -8,24 +8,24 @@ use std::{
     time::{Duration, Instant},
 };
 
-use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
-use hyper::{Request, header};
+use hyper::{Request, StatusCode, header};
 use openidconnect::{
     AsyncHttpClient, AuthType, AuthorizationCode, ClientId, ClientSecret, CsrfToken,
-    EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce,
-    OAuth2TokenResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RequestTokenError,
-    Scope,
+    DiscoveryError, EndpointMaybeSet, EndpointNotSet, EndpointSet, HttpRequest, HttpResponse,
+    IssuerUrl, Nonce, OAuth2TokenResponse, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl,
+    RequestTokenError, Scope,
     core::{
-        CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreErrorResponseType,
-        CoreIdToken, CoreProviderMetadata,
+        CoreAuthPrompt, CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod,
+        CoreErrorResponseType, CoreProviderMetadata,
     },
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tandem_cluster::access::Provider;
 use tandem_routing::time::UtcMillis;
-use tonic::Status;
+use tonic::{Code, Status};
 
+use super::id_token::{Claims, Expected};
 use crate::outbound::{self, Failure, causes};
 
 /// For how long the provider's endpoints and keys are used. A signature that they do not explain fetches them sooner.
@@ -54,61 +54,40 @@ pub(crate) struct Ticket {
     pub(crate) nonce: String,
     pub(crate) redirect: String,
     pub(crate) expires: UtcMillis,
-}
-
-/// What the provider says of a person.
-#[derive(Debug)]
-pub(crate) struct Claims {
-    pub(crate) subject: String,
-    all: Map<String, Value>,
-}
-
-impl Claims {
-    /// The values of a claim. Its name may hold dots itself, as a URL does, or lead into nested claims with them.
-    pub(crate) fn values(&self, claim: &str) -> Vec<String> {
-        fn find<'a>(claims: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
-            let nested = |(at, _)| find(claims.get(&path[..at])?.as_object()?, &path[at + 1..]);
-            claims.get(path).or_else(|| path.match_indices('.').find_map(nested))
-        }
-        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        match find(&self.all, claim) {
-            None | Some(Value::Null) => Vec::new(),
-            Some(Value::Array(values)) => values.iter().map(text).collect(),
-            // Some providers list roles as the keys of an object.
-            Some(Value::Object(roles)) => roles.keys().cloned().collect(),
-            Some(value) => vec![text(value)],
-        }
-    }
-
-    /// True when the provider has left a claim out because of its size (OpenID Connect Core 5.6.2).
-    pub(crate) fn is_left_out(&self, claim: &str) -> bool {
-        self.all.get("_claim_names").is_some_and(|names| names.get(claim).is_some())
-    }
+    /// When the provider was told to ignore its session with the browser, which may be that of the person before.
+    #[serde(default)]
+    pub(crate) asked_again: Option<UtcMillis>,
 }
 
 /// Talks to the provider.
 #[derive(Debug)]
 pub(crate) struct Relying {
-    http: Http,
+    client: outbound::Client,
     known: parking_lot::Mutex<Option<(Instant, CoreProviderMetadata)>>,
 }
 
 impl Relying {
     pub(crate) fn new(client: outbound::Client) -> Self {
-        Self { http: Http(client), known: None.into() }
+        Self { client, known: None.into() }
     }
 
     /// Fetches the provider's endpoints and keys.
     pub(crate) async fn discover(&self, issuer: &str) -> Result<CoreProviderMetadata, Status> {
         let url = IssuerUrl::new(issuer.to_owned())
             .map_err(|error| Status::invalid_argument(format!("issuer: {error}")))?;
-        let found =
-            CoreProviderMetadata::discover_async(url, &self.http).await.map_err(|error| {
-                Status::unavailable(format!(
-                    "the identity provider {issuer} cannot be used: {}",
-                    causes(&error)
-                ))
-            })?;
+        let http = Http::new(&self.client);
+        let found = CoreProviderMetadata::discover_async(url, &http).await.map_err(|error| {
+            let asked = http.asked.lock();
+            // The description comes first, and then the keys.
+            let why = match (&error, &asked[..]) {
+                (DiscoveryError::Parse(_), [_, keys]) => {
+                    format!("it publishes no signing key at {keys}; choose a key for this client at the provider")
+                }
+                (_, [.., last]) => format!("{last}: {}", causes(&error)),
+                (_, []) => causes(&error),
+            };
+            Status::unavailable(format!("the identity provider {issuer} cannot be used: {why}"))
+        })?;
         *self.known.lock() = Some((Instant::now(), found.clone()));
         Ok(found)
     }
@@ -135,16 +114,19 @@ impl Relying {
         let client = client(self.metadata(&provider.issuer).await?, provider, None, ticket)?;
         let (nonce, verifier) =
             (Nonce::new(ticket.nonce.clone()), PkceCodeVerifier::new(ticket.verifier.clone()));
-        let (url, ..) = client
+        let mut request = client
             .authorize_url(
                 CoreAuthenticationFlow::AuthorizationCode,
                 || CsrfToken::new(state),
                 || nonce,
             )
             .add_scopes(provider.scopes.iter().cloned().map(Scope::new))
-            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&verifier))
-            .url();
-        Ok(url.into())
+            .set_pkce_challenge(PkceCodeChallenge::from_code_verifier_sha256(&verifier));
+        if ticket.asked_again.is_some() {
+            // Some providers heed only one of the two.
+            request = request.add_prompt(CoreAuthPrompt::Login).set_max_age(Duration::ZERO);
+        }
+        Ok(request.url().0.into())
     }
 
     /// Exchanges the code, and checks the ID token.
@@ -160,13 +142,14 @@ impl Relying {
         };
         let metadata = self.metadata(&provider.issuer).await?;
         let userinfo = metadata.userinfo_endpoint().map(|url| url.to_string());
-        let known = client(metadata, provider, secret.clone(), ticket)?;
+        let (known, http) =
+            (client(metadata.clone(), provider, secret.clone(), ticket)?, Http::new(&self.client));
         let exchange = async |client: &Client| {
             let exchange = client.exchange_code(AuthorizationCode::new(code.to_owned()));
             let exchange = exchange.map_err(|error| RequestTokenError::Other(error.to_string()))?;
             exchange
                 .set_pkce_verifier(PkceCodeVerifier::new(ticket.verifier.clone()))
-                .request_async(&self.http)
+                .request_async(&http)
                 .await
         };
         let tokens = match exchange(&known).await {
@@ -189,18 +172,30 @@ impl Relying {
             )),
             RequestTokenError::Other(_) => refused("the provider's answer holds no tokens".to_owned()),
         })?;
-        let id_token = tokens
-            .extra_fields()
-            .id_token()
-            .ok_or_else(|| refused("the provider gave no ID token".to_owned()))?;
-        let mut claims = match verified(&known, id_token, ticket) {
+        let id_token = http.id_token.lock().take();
+        let id_token =
+            id_token.ok_or_else(|| refused("the provider gave no ID token".to_owned()))?;
+        let verify = |metadata: &CoreProviderMetadata| {
+            let expected = Expected {
+                issuer: &provider.issuer,
+                client_id: &provider.client_id,
+                client_secret: secret.as_deref(),
+                nonce: &ticket.nonce,
+                algorithms: metadata.id_token_signing_alg_values_supported(),
+                keys: metadata.jwks().keys(),
+                proved_after_s: ticket
+                    .asked_again
+                    .map(|at| Duration::from_millis(at.0).as_secs_f64()),
+                now_s: jiff::Timestamp::now().as_duration().as_secs_f64(),
+            };
+            expected
+                .verify(&id_token)
+                .map_err(|why| refused(format!("the ID token is refused, because {why}")))
+        };
+        let mut claims = match verify(&metadata) {
             Ok(claims) => claims,
             // The provider may have changed its keys. Only somebody whose code it has taken gets this far.
-            Err(_) => {
-                let fresh =
-                    client(self.discover(&provider.issuer).await?, provider, secret, ticket)?;
-                verified(&fresh, id_token, ticket).map_err(refused)?
-            }
+            Err(_) => verify(&self.discover(&provider.issuer).await?)?,
         };
         // Many providers keep the ID token small (OpenID Connect Core 5.4).
         let lacks = |claim: &String| claims.values(claim).is_empty() && !claims.is_left_out(claim);
@@ -214,10 +209,15 @@ impl Relying {
                     claims.all.extend(missing);
                 }
                 Err(why) if lacks(&provider.role_claim) => {
-                    return Err(refused(format!(
-                        "the ID token lacks the claim {}, and the provider's UserInfo {why}",
-                        provider.role_claim
-                    )));
+                    let (claim, said) = (&provider.role_claim, why.message());
+                    let text = format!(
+                        "the ID token lacks the claim {claim}, and the provider's UserInfo {said}"
+                    );
+                    return Err(if why.code() == Code::Unavailable {
+                        Status::unavailable(text)
+                    } else {
+                        refused(text)
+                    });
                 }
                 // The subject stands in for the name.
                 Err(_) => {}
@@ -231,22 +231,26 @@ impl Relying {
         url: &str,
         access_token: &str,
         subject: &str,
-    ) -> Result<Map<String, Value>, String> {
+    ) -> Result<Map<String, Value>, Status> {
         let request = Request::get(url)
             .header(header::AUTHORIZATION, format!("Bearer {access_token}"))
             .header(header::ACCEPT, "application/json")
             .body(Vec::new());
-        let request = request.map_err(|error| format!("cannot be asked: {error}"))?;
-        let answer =
-            self.http.call(request).await.map_err(|why| format!("gave no answer: {why}"))?;
+        let request = request
+            .map_err(|error| Status::unauthenticated(format!("cannot be asked: {error}")))?;
+        let http = Http::new(&self.client);
+        let answer = http
+            .call(request)
+            .await
+            .map_err(|why| Status::unavailable(format!("gave no answer: {why}")))?;
         if !answer.status().is_success() {
-            return Err(format!("answered {}", answer.status()));
+            return Err(Status::unauthenticated(format!("answered {}", answer.status())));
         }
-        let claims: Map<String, Value> =
-            serde_json::from_slice(answer.body()).map_err(|_| "is not plain JSON")?;
+        let claims: Map<String, Value> = serde_json::from_slice(answer.body())
+            .map_err(|_| Status::unauthenticated("is not plain JSON"))?;
         // OpenID Connect Core 5.3.2.
         if claims.get("sub").and_then(Value::as_str) != Some(subject) {
-            return Err("is about somebody else".to_owned());
+            return Err(Status::unauthenticated("is about somebody else"));
         }
         Ok(claims)
     }
@@ -269,103 +273,67 @@ fn client(
         .set_redirect_uri(redirect))
 }
 
-/// Checks signature, issuer, audience, end and nonce (OpenID Connect Core 3.1.3.7).
-fn verified(client: &Client, token: &CoreIdToken, ticket: &Ticket) -> Result<Claims, String> {
-    let verifier = client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
-    let checked = token.claims(&verifier, &Nonce::new(ticket.nonce.clone()));
-    let checked =
-        checked.map_err(|error| format!("the ID token is refused ({})", causes(&error)))?;
-    // A token for several audiences must say that it was given to us.
-    let is_ours = match checked.authorized_party() {
-        Some(party) => party == client.client_id(),
-        None => checked.audiences().len() == 1,
-    };
-    if !is_ours {
-        return Err("the ID token was given to another client".to_owned());
-    }
-    let text = token.to_string();
-    let payload = text
-        .split('.')
-        .nth(1)
-        .and_then(|part| URL_SAFE_NO_PAD.decode(part.trim_end_matches('=')).ok());
-    let all = payload.and_then(|json| serde_json::from_slice(&json).ok());
-    Ok(Claims {
-        subject: checked.subject().to_string(),
-        all: all.ok_or("the ID token cannot be read")?,
-    })
+/// Makes the library's requests for one step, and keeps what the library does not tell.
+#[derive(Debug)]
+struct Http {
+    client: outbound::Client,
+    asked: parking_lot::Mutex<Vec<String>>,
+    id_token: parking_lot::Mutex<Option<String>>,
 }
 
-#[derive(Debug)]
-struct Http(outbound::Client);
+impl Http {
+    fn new(client: &outbound::Client) -> Self {
+        Self { client: client.clone(), asked: Vec::new().into(), id_token: None.into() }
+    }
+}
 
 impl<'c> AsyncHttpClient<'c> for Http {
     type Error = Failure;
     type Future = Pin<Box<dyn Future<Output = Result<HttpResponse, Failure>> + Send + 'c>>;
 
     fn call(&'c self, request: HttpRequest) -> Self::Future {
+        self.asked.lock().push(request.uri().to_string());
         Box::pin(async move {
-            let fetched = self.0.fetch(request.map(Into::into), ANSWER_BYTES_MAX);
+            let fetched = self.client.fetch(request.map(Into::into), ANSWER_BYTES_MAX);
             let answer = tokio::time::timeout(ANSWER_WITHIN, fetched).await;
-            Ok(answer.unwrap_or(Err(Failure::TimedOut))?.map(without_unused))
+            let mut answer = answer.unwrap_or(Err(Failure::TimedOut))?;
+            // The provider's trouble is no wrong sign-in.
+            if answer.status().is_server_error() || answer.status() == StatusCode::TOO_MANY_REQUESTS
+            {
+                return Err(Failure::unreachable(std::io::Error::other(format!(
+                    "it answered {}",
+                    answer.status()
+                ))));
+            }
+            *self.id_token.lock() = take_id_token(answer.body_mut());
+            Ok(answer)
         })
     }
 }
 
-/// Takes the fields that we do not use out of an answer with tokens. Some providers give them a type that the library refuses.
-fn without_unused(body: Vec<u8>) -> Vec<u8> {
-    match serde_json::from_slice::<Map<String, Value>>(&body) {
-        Ok(mut fields) if fields.contains_key("id_token") => {
-            fields.retain(|name, _| {
-                ["id_token", "access_token", "token_type"].contains(&name.as_str())
-            });
-            Value::Object(fields).to_string().into()
-        }
-        _ => body,
-    }
+/// Takes the ID token out of an answer with tokens, and the fields that we do not use. Some providers give them a type
+/// that the library refuses.
+fn take_id_token(body: &mut Vec<u8>) -> Option<String> {
+    let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
+    let id_token = fields.remove("id_token")?;
+    fields.retain(|name, _| ["access_token", "token_type"].contains(&name.as_str()));
+    *body = Value::Object(fields).to_string().into();
+    id_token.as_str().map(str::to_owned)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     // Goal: a lifetime that is written as text, as one large provider does, stops no sign-on.
     #[test]
     fn unused_fields_do_not_count() {
-        let answer = br#"{"access_token": "a", "token_type": "Bearer", "id_token": null, "expires_in": "3599"}"#;
+        let mut answer = br#"{"access_token": "a", "token_type": "Bearer", "id_token": "t", "expires_in": "3599"}"#.to_vec();
         let is_read = |body: &[u8]| {
             serde_json::from_slice::<openidconnect::core::CoreTokenResponse>(body).is_ok()
         };
-        assert!(!is_read(answer) && is_read(&without_unused(answer.to_vec())));
-    }
-
-    // Goal: roles are found in each form that the common providers give them.
-    #[test]
-    fn roles_stand_in_any_claim() {
-        let Value::Object(all) = json!({
-            "groups": ["a", "b"],
-            "role": "c",
-            "realm_access": {"roles": ["d"]},
-            "resource_access": {"tandem.example": {"roles": ["e"]}},
-            "https://example.net/roles": ["f"],
-            "urn:roles": {"g": {"1": "org"}},
-            "_claim_names": {"wids": "src1"},
-        }) else {
-            unreachable!()
-        };
-        let claims = Claims { subject: String::new(), all };
-        for (claim, expected) in [
-            ("groups", "a b"),
-            ("role", "c"),
-            ("realm_access.roles", "d"),
-            ("resource_access.tandem.example.roles", "e"),
-            ("https://example.net/roles", "f"),
-            ("urn:roles", "g"),
-            ("role.none", ""),
-        ] {
-            assert_eq!(claims.values(claim).join(" "), expected, "{claim}");
-        }
-        assert!(claims.is_left_out("wids") && !claims.is_left_out("groups"));
+        assert!(!is_read(&answer));
+        assert_eq!(take_id_token(&mut answer).as_deref(), Some("t"));
+        assert!(is_read(&answer));
     }
 }

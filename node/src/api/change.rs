@@ -18,7 +18,7 @@ use tandem_routing::command::{
 use tandem_routing::{NoOutcome, versions::ACCESS_SINCE};
 use tonic::{Code, Status};
 
-use super::Api;
+use super::{Api, reason::Reason};
 use crate::{
     access::notes::Refused,
     cluster::consensus::{ProposeError, Then},
@@ -120,12 +120,26 @@ pub(super) fn outcome(result: Result<Outcome, ProposeError>) -> Result<Reply, St
     match result {
         Ok(Ok(reply)) => Ok(reply),
         Ok(Err(rejection)) => Err(refusal(&rejection)),
+        Err(error @ ProposeError::Overloaded) => Err(Reason::NodeBusy.given_to(error.into())),
         Err(error) => Err(error.into()),
     }
 }
 
 pub(super) fn refusal(rejection: &Rejection) -> Status {
-    Status::new(code_of(rejection), rejection.to_string())
+    let status = Status::new(code_of(rejection), rejection.to_string());
+    let reason = match rejection {
+        Rejection::IdempotencyKeyMustFit => Reason::KeyReused,
+        Rejection::ConfigurationMustBeCurrent { .. } => Reason::PlanOutdated,
+        Rejection::Access(AccessRejection::UserMustNotBeLocked) => Reason::UserLocked,
+        Rejection::Queue(QueueRejection::QueueMustHaveRoom(..))
+        | Rejection::Conversation(Refusal::Queue(QueueRejection::QueueMustHaveRoom(..))) => {
+            Reason::QueueFull
+        }
+        Rejection::Conversation(Refusal::LimitIsReached { .. }) => Reason::LimitReached,
+        _ if status.code() == Code::ResourceExhausted => Reason::LimitReached,
+        _ => return status,
+    };
+    reason.given_to(status)
 }
 
 /// Clients act on the code, so every rejection is named here, and a new one does not compile until it has a code.
@@ -147,6 +161,7 @@ fn code_of(rejection: &Rejection) -> Code {
             AccessRejection::HostMustBeUnused { .. } => Code::FailedPrecondition,
             AccessRejection::SignInMustBeCurrent
             | AccessRejection::CodeMustBeNew
+            | AccessRejection::UserMustNotBeLocked
             | AccessRejection::ProviderMustExist => Code::Unauthenticated,
             AccessRejection::ChangeMustStayInTenant
             | AccessRejection::NumberMustBeGiven(_)
@@ -316,6 +331,20 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a program can tell the refusals of one code apart: a busy node from a limit that no repeat gets past.
+    #[test]
+    fn refusals_have_their_reason() {
+        let full = Rejection::LimitReached { what: "legs".into(), limit: 1 };
+        for (result, reason) in [
+            (Err(ProposeError::Overloaded), "node_busy"),
+            (Ok(Err(full)), "limit_reached"),
+            (Ok(Err(Rejection::IdempotencyKeyMustFit)), "key_reused"),
+        ] {
+            let status = outcome(result).expect_err("refused");
+            assert_eq!(status.metadata().get("tandem-reason").expect("a reason"), reason);
+        }
+    }
 
     // Goal: each way a change can fail has the status that the API promises, and a text.
     #[test]

@@ -18,6 +18,7 @@ pub(crate) mod gate;
 mod live;
 pub(crate) mod paging;
 pub(crate) mod read;
+pub(crate) mod reason;
 mod recordings;
 mod report;
 pub mod settings;

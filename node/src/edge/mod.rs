@@ -16,6 +16,7 @@ mod driver;
 mod lease;
 mod meter;
 mod notes;
+mod peer_certificates;
 mod relays;
 mod repeated;
 mod tcp;

@@ -13,7 +13,6 @@ use std::{
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use socket2::{SockRef, TcpKeepalive};
 use tandem_callcontrol::io::{Finding, Input, TlsPeer};
 use tandem_sip::{
@@ -33,13 +32,9 @@ use crate::{
     exit::{Exit, port_error},
     incoming::Port,
     node_config::SipConfig,
+    open_files::Shares,
 };
 
-/// SIP connections, if the limit of open files allows so many. One address may have half of them.
-/// At the limit: further ones are closed.
-const CONNECTIONS_MAX: usize = 30_000;
-/// Open files that SIP connections leave to the store, the cluster, the API and probes; at most half of all.
-const FILES_RESERVED: usize = 2_048;
 /// Messages that may wait for a slow peer; its connection is closed beyond that.
 const OUTBOX_MAX: usize = 256;
 /// How long a connection may take to be made.
@@ -111,15 +106,8 @@ impl TcpEdge {
                 listeners.push((transport, listener));
             }
         }
-        let connections_max = connections_within(allow_open_files());
-        if connections_max < CONNECTIONS_MAX && !listeners.is_empty() {
-            tracing::warn!(
-                connections_max,
-                "the limit of open files leaves room for fewer SIP connections than usual; raise its hard limit"
-            );
-        }
         let table = Table {
-            connections_max,
+            connections_max: Shares::of_this_process().sip,
             tls,
             open: Mutex::default(),
             last: AtomicU64::new(0),
@@ -277,21 +265,6 @@ struct Opening {
 
 const fn setting(transport: Transport) -> &'static str {
     if matches!(transport, Transport::Tls) { "[sip] tls" } else { "[sip] tcp" }
-}
-
-/// Raises the limit of open files as far as the system allows, and returns it. Containers may begin with 1,024.
-fn allow_open_files() -> usize {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
-        tracing::warn!(%error, "the limit of open files could not be raised");
-    }
-    let files = getrlimit(Resource::Nofile).current;
-    files.and_then(|files| usize::try_from(files).ok()).unwrap_or(usize::MAX)
-}
-
-/// How many SIP connections fit into so many open files.
-fn connections_within(files: usize) -> usize {
-    CONNECTIONS_MAX.min(files - FILES_RESERVED.min(files / 2))
 }
 
 fn listen(at: SocketAddr) -> io::Result<TcpListener> {
@@ -499,13 +472,6 @@ async fn read(
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    // Goal: whatever the limit of open files is, SIP connections cannot use it up.
-    #[test]
-    fn connections_leave_files_to_the_rest() {
-        let room = [1_024, 8_192, 32_048, usize::MAX].map(connections_within);
-        assert_eq!(room, [512, 6_144, CONNECTIONS_MAX, CONNECTIONS_MAX]);
-    }
 
     // Goal: a connection is closed soon if it sends no complete message, even while bytes trickle in. A phone that has
     // sent one may stay silent for as long as a registration lasts.

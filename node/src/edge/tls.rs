@@ -10,19 +10,8 @@ use std::{
 
 use parking_lot::{Mutex, RwLock};
 use rustls::{
-    AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName,
-    Error, RootCertStore, ServerConfig, SignatureScheme,
-    client::{
-        Resumption,
-        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
-        verify_server_cert_signed_by_trust_anchor, verify_server_name,
-    },
-    crypto::WebPkiSupportedAlgorithms,
-    pki_types::{CertificateDer, ServerName, UnixTime},
-    server::{
-        NoServerSessionStorage, ParsedCertificate, WebPkiClientVerifier,
-        danger::{ClientCertVerified, ClientCertVerifier},
-    },
+    AlertDescription, CertificateError, ClientConfig, Error, RootCertStore, ServerConfig,
+    client::Resumption, pki_types::ServerName, server::NoServerSessionStorage,
 };
 use tandem_callcontrol::io::TlsPeer;
 use tandem_common::tls::provider;
@@ -30,7 +19,10 @@ use tandem_routing::trunk::HostName;
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-use super::repeated::Repeated;
+use super::{
+    peer_certificates::{Accepted, Verifier},
+    repeated::Repeated,
+};
 use crate::{
     certificate::{Certificate, Port},
     exit::Exit,
@@ -45,8 +37,8 @@ const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
 /// Failed handshakes that are remembered.
 const FAILURES_KEPT: usize = 64;
 
-/// What a peer's certificate must say: one of these names. Without any, it is not asked for one.
-pub(super) type Names = Vec<ServerName<'static>>;
+/// What a peer's certificate must say: one of these. Without any, it is not asked for one.
+pub(super) type Names = Vec<Accepted>;
 
 /// Makes and takes the handshakes of `[sip] tls`.
 #[derive(Debug)]
@@ -97,7 +89,13 @@ impl SipTls {
             HostName::Address(address) => Some(ServerName::from(*address)),
             HostName::Dns(name) => name.clone().try_into().ok(),
         };
-        there.flat_map(|carrier| &carrier.names).filter_map(name).collect()
+        let accepted = |carrier: &TlsPeer| -> Names {
+            if carrier.fingerprints.is_empty() {
+                return carrier.names.iter().filter_map(name).map(Accepted::Name).collect();
+            }
+            carrier.fingerprints.iter().copied().map(Accepted::Pinned).collect()
+        };
+        there.flat_map(accepted).collect()
     }
 
     pub(super) fn is_carrier(&self, address: IpAddr) -> bool {
@@ -112,13 +110,29 @@ impl SipTls {
     /// What is asked of the server at this address. One that is no carrier must have its address in its certificate.
     pub(super) fn asked_of_server(&self, address: IpAddr) -> Names {
         let names = self.names(address, |_| true);
-        if names.is_empty() { vec![address.into()] } else { names }
+        if names.is_empty() { vec![Accepted::Name(address.into())] } else { names }
     }
 
     fn verifier(&self, names: Names) -> Arc<Verifier> {
-        let (authorities, algorithms) =
-            (Arc::clone(&self.authorities), provider().signature_verification_algorithms);
-        Arc::new(Verifier { authorities, names, algorithms })
+        Arc::new(Verifier::new(Arc::clone(&self.authorities), names))
+    }
+
+    /// The name that we ask the server at an address for, and whether it must not get our certificate.
+    fn approach_to(&self, address: IpAddr) -> (ServerName<'static>, bool) {
+        let carriers = self.carriers.read();
+        let there = || {
+            carriers
+                .iter()
+                .filter(|carrier| carrier.networks.iter().any(|network| network.contains(address)))
+        };
+        let dns_name = there().flat_map(|carrier| &carrier.names).find_map(|name| match name {
+            HostName::Dns(name) => name.clone().try_into().ok(),
+            HostName::Address(_) => None,
+        });
+        (
+            dns_name.unwrap_or_else(|| address.into()),
+            there().any(|carrier| carrier.withholds_certificate),
+        )
     }
 
     pub(super) async fn accept(
@@ -153,14 +167,17 @@ impl SipTls {
         names: Names,
     ) -> Option<TlsStream<TcpStream>> {
         let handshake = async {
-            let dns_name = names.iter().find(|name| matches!(name, ServerName::DnsName(_)));
-            let asked_for = dns_name.cloned().unwrap_or_else(|| to.ip().into());
-            let mut config = ClientConfig::builder_with_provider(provider())
+            let (asked_for, withholds_certificate) = self.approach_to(to.ip());
+            let builder = ClientConfig::builder_with_provider(provider())
                 .with_safe_default_protocol_versions()
                 .map_err(io::Error::other)?
                 .dangerous()
-                .with_custom_certificate_verifier(self.verifier(names))
-                .with_client_cert_resolver(Arc::<Certificate>::clone(&self.certificate));
+                .with_custom_certificate_verifier(self.verifier(names));
+            let mut config = if withholds_certificate {
+                builder.with_no_client_auth()
+            } else {
+                builder.with_client_cert_resolver(Arc::<Certificate>::clone(&self.certificate))
+            };
             config.resumption = Resumption::disabled();
             TlsConnector::from(Arc::new(config))
                 .connect(asked_for, stream)
@@ -192,6 +209,7 @@ impl SipTls {
     /// test ports that way.
     pub(super) fn note_failure(&self, peer: SocketAddr, error: &io::Error) {
         let cause = match error.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+            Some(Error::General(why)) => why.clone(),
             Some(error) => format!("{error}{}", advice(error)),
             None if error.kind() == io::ErrorKind::Other => error.to_string(),
             None => return,
@@ -223,7 +241,7 @@ fn advice(error: &Error) -> &'static str {
             "; the trunk has mutual_tls, so its carrier must show one"
         }
         Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "; add its authority to [sip] ca_file"
+            "; add its authority to [sip] ca_file, or give the trunk its --certificate-fingerprint"
         }
         Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
@@ -231,83 +249,9 @@ fn advice(error: &Error) -> &'static str {
         Error::AlertReceived(
             BadCertificate | CertificateExpired | CertificateRequired | CertificateUnknown
             | UnknownCA,
-        ) => "; the peer does not accept [sip] cert",
+        ) => {
+            "; the peer does not accept [sip] cert; if it needs none, set the trunk's --withhold-certificate"
+        }
         _ => "",
     }
-}
-
-/// Accepts a certificate of a trusted authority that has one of several names.
-#[derive(Debug)]
-struct Verifier {
-    authorities: Arc<RootCertStore>,
-    names: Names,
-    algorithms: WebPkiSupportedAlgorithms,
-}
-
-impl Verifier {
-    fn signed_for_servers(
-        &self,
-        shown: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        now: UnixTime,
-    ) -> Result<(), Error> {
-        let parsed = ParsedCertificate::try_from(shown)?;
-        verify_server_cert_signed_by_trust_anchor(
-            &parsed,
-            &self.authorities,
-            chain,
-            now,
-            self.algorithms.all,
-        )
-    }
-
-    fn named(&self, shown: &CertificateDer<'_>) -> Result<(), Error> {
-        let parsed = ParsedCertificate::try_from(shown)?;
-        let results = self.names.iter().map(|name| verify_server_name(&parsed, name));
-        results
-            .reduce(|first, next| first.or_else(|error| next.or(Err(error))))
-            .unwrap_or(Err(CertificateError::NotValidForName.into()))
-    }
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        shown: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        self.signed_for_servers(shown, chain, now)?;
-        self.named(shown).map(|()| ServerCertVerified::assertion())
-    }
-
-    tandem_common::verify_signatures!();
-}
-
-impl ClientCertVerifier for Verifier {
-    /// The names of all public authorities would not fit into the handshake of some carriers.
-    fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        &[]
-    }
-
-    /// Public authorities no longer issue certificates for clients, so carriers show that of their server.
-    fn verify_client_cert(
-        &self,
-        shown: &CertificateDer<'_>,
-        chain: &[CertificateDer<'_>],
-        now: UnixTime,
-    ) -> Result<ClientCertVerified, Error> {
-        if let Err(error) = self.signed_for_servers(shown, chain, now) {
-            let for_clients = WebPkiClientVerifier::builder_with_provider(
-                Arc::clone(&self.authorities),
-                provider(),
-            );
-            for_clients.build().map_err(|_| error)?.verify_client_cert(shown, chain, now)?;
-        }
-        self.named(shown).map(|()| ClientCertVerified::assertion())
-    }
-
-    tandem_common::verify_signatures!();
 }

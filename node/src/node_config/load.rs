@@ -78,7 +78,7 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("log", &["format", "level"]),
     ("telemetry", TelemetryConfig::KEYS),
     ("backup", &["every_hours", "keep"]),
-    ("web", &["listen", "url", "cert", "key"]),
+    ("web", &["listen", "url", "cert", "key", "shared_url", "trusted_proxies", "hsts_s"]),
     ("ask", &["ca_file", "proxy", "no_proxy"]),
     ("drill", &["ports"]),
 ];
@@ -305,6 +305,8 @@ no_proxy = ["example.net"]
 [web]
 listen = "127.0.1.1:7443"
 url = "https://lon-1.example.net:7443"
+shared_url = "https://tandem.example.net"
+trusted_proxies = ["192.0.2.0/24"]
 cert = "web.pem"
 key = "web.key"
 "#;
@@ -407,6 +409,8 @@ key = "web.key"
             ("http://proxy.", "socks5://bob:s3cret@proxy.", "[ask] proxy"),
             ("example.net:7443", "example.net:7443/tandem", "[web] url"),
             ("key = \"web.key\"", "", "set both, or none"),
+            ("https://tandem.example.net", "tandem.example.net", "[web] shared_url"),
+            ("[\"192.0.2.0/24\"]", "[\"nginx\"]", "[web] trusted_proxies"),
             ("trace_legs", "trace_leg", "the nearest is \"trace_legs\""),
         ] {
             let said = error(&FULL.replace(from, to));

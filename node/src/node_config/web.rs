@@ -3,6 +3,7 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
+use tandem_callcontrol::settings::Network;
 use url::Url;
 
 use super::InvalidSetting;
@@ -18,6 +19,19 @@ pub struct WebConfig {
     /// The port's certificate with its chain, as PEM; without it, the node's own.
     pub cert: Option<PathBuf>,
     pub key: Option<PathBuf>,
+    /// The address of a proxy or a name that leads to all nodes.
+    pub shared_url: Option<String>,
+    /// Addresses or networks of proxies whose `X-Forwarded-For` is believed.
+    pub trusted_proxies: Vec<String>,
+    /// For so long, browsers reach this host only by HTTPS with a trusted certificate (RFC 6797). 0 says nothing.
+    pub hsts_s: u32,
+}
+
+/// An HTTPS address without a path, as browsers write it.
+fn origin_of(text: &str) -> Option<String> {
+    let url = Url::parse(text).ok()?;
+    let origin = url.origin().ascii_serialization();
+    (url.scheme() == "https" && url.as_str().trim_end_matches('/') == origin).then_some(origin)
 }
 
 impl WebConfig {
@@ -26,10 +40,18 @@ impl WebConfig {
     pub fn origin(&self) -> Option<String> {
         let listen = self.listen?;
         let own = || (!listen.ip().is_unspecified()).then(|| format!("https://{listen}"));
-        let url = Url::parse(&self.url.clone().or_else(own)?).ok()?;
-        let is_origin = url.scheme() == "https"
-            && url.as_str().trim_end_matches('/') == url.origin().ascii_serialization();
-        is_origin.then(|| url.origin().ascii_serialization())
+        origin_of(&self.url.clone().or_else(own)?)
+    }
+
+    #[must_use]
+    pub fn shared_origin(&self) -> Option<String> {
+        origin_of(self.shared_url.as_deref()?)
+    }
+
+    /// The entries of `trusted_proxies`. One that cannot be read has been refused at the start.
+    #[must_use]
+    pub fn proxies(&self) -> Vec<Network> {
+        self.trusted_proxies.iter().filter_map(|text| text.parse().ok()).collect()
     }
 
     pub(super) fn check(&self) -> Result<(), InvalidSetting> {
@@ -43,7 +65,9 @@ impl WebConfig {
                 "set both, or none",
             );
         }
-        if self.listen.is_none() && (self.url.is_some() || self.cert.is_some()) {
+        if self.listen.is_none()
+            && (self.url.is_some() || self.cert.is_some() || self.shared_url.is_some())
+        {
             return invalid(
                 "listen",
                 "it is missing, so no port would be opened",
@@ -53,6 +77,20 @@ impl WebConfig {
         if self.url.is_some() && self.origin().is_none() {
             let remedy = "write it without a path, as \"https://lon-1.example.net:7443\"";
             return invalid("url", "it is not the HTTPS address of a host", remedy);
+        }
+        if self.shared_url.is_some() && self.shared_origin().is_none() {
+            let remedy = "write it without a path, as \"https://tandem.example.net\"";
+            return invalid("shared_url", "it is not the HTTPS address of a host", remedy);
+        }
+        if let Some(text) =
+            self.trusted_proxies.iter().find(|text| text.parse::<Network>().is_err())
+        {
+            let remedy = "write each as \"192.0.2.5\" or \"192.0.2.0/24\"";
+            return invalid(
+                "trusted_proxies",
+                &format!("{text:?} is no address or network"),
+                remedy,
+            );
         }
         Ok(())
     }

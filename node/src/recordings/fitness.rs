@@ -54,12 +54,16 @@ impl Store {
             && !self.is_failing.swap(true, Ordering::Relaxed)
         {
             let folder = self.files.folder.0.display();
-            tracing::error!(%folder, %error, "recordings cannot be written here, so other nodes store them; check [node] recordings_dir and its disk");
+            tracing::error!(%folder, %error, "recordings cannot be written here, so other nodes store them; check [node] recordings_dir and its disk, and under systemd name it in ReadWritePaths=");
         }
     }
 
     pub(super) async fn keep_fitness(&self, core: &Core) {
         let (mut checks, mut before) = (ticks::every(CHECK_EVERY), None);
+        // A folder that cannot be written is named now, and not when the first call is recorded.
+        if let Err(error) = self.on_disk(|files| files.folder.try_writing()).await {
+            self.note_failure(&error);
+        }
         loop {
             checks.tick().await;
             // A disk at its reserve must not come and go with each file.

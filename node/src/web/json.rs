@@ -16,11 +16,11 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::{
     HeaderMap, Request, Response, StatusCode,
     body::{Body as _, Frame, Incoming},
-    header::{self, HeaderName},
+    header::{self, HeaderName, HeaderValue},
 };
 use parking_lot::Mutex;
 use prost::Message;
-use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
+use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions, Value};
 use tandem_cluster::ids::TenantId;
 use tandem_proto::api::v1::{EventStart, WatchEventsRequest};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -34,6 +34,7 @@ use crate::{
         bind::{framed, next_message},
         services::{BODY_WITHIN, request_bytes_max},
     },
+    api::reason::{REASON_HEADER, RETRY_AFTER_HEADER},
 };
 
 pub(super) const JSON: &str = "application/json";
@@ -70,19 +71,28 @@ pub(super) const CODES: [(Code, &str, u16); 16] = [
     (Code::Unauthenticated, "unauthenticated", 401),
 ];
 
-fn said(code: Code, message: &str) -> (String, StatusCode) {
-    let (_, name, status) =
-        CODES.into_iter().find(|(known, ..)| *known == code).unwrap_or(CODES[1]);
-    let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    (serde_json::json!({"code": name, "message": message}).to_string(), status)
+/// The body of a refusal, and its status in HTTP. Without a reason of its own, its code is the reason.
+fn said(status: &Status) -> (String, StatusCode) {
+    let (_, code, http) =
+        CODES.into_iter().find(|(known, ..)| *known == status.code()).unwrap_or(CODES[1]);
+    let http = StatusCode::from_u16(http).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    let reason = status.metadata().get(REASON_HEADER).and_then(|reason| reason.to_str().ok());
+    let body = serde_json::json!({"code": code, "reason": reason.unwrap_or(code), "message": status.message()});
+    (body.to_string(), http)
 }
 
 pub(super) fn error(status: StatusCode, code: Code, message: &str) -> Answer {
-    whole(status, JSON, said(code, message).0 + "\n")
+    whole(status, JSON, said(&Status::new(code, message)).0 + "\n")
 }
 
 fn refusal(status: &Status) -> Answer {
-    let answer = error(said(status.code(), "").1, status.code(), status.message());
+    let (body, http) = said(status);
+    let mut answer = whole(http, JSON, body + "\n");
+    if let Some(wait) = status.metadata().get(RETRY_AFTER_HEADER)
+        && let Ok(wait) = HeaderValue::from_bytes(wait.as_bytes())
+    {
+        answer.headers_mut().insert(header::RETRY_AFTER, wait);
+    }
     match status.code() {
         Code::Unauthenticated => {
             with(answer, [(header::WWW_AUTHENTICATE, "Bearer realm=\"tandem\"")])
@@ -138,6 +148,9 @@ impl Calls {
             .map(|ms| Duration::from_millis(ms.into()));
         let resumes =
             text("last-event-id").filter(|id| rule.name == "Events.Watch" && !id.is_empty());
+        let key = headers
+            .get("idempotency-key")
+            .map(|key| String::from_utf8_lossy(key.as_bytes()).into_owned());
         let foreground = &self.gate.foreground;
         let arrival = Arrival { rule, headers, certificate: None, source, patience };
         let api = foreground.run(Arc::clone(&self.gate).admit(arrival)).await??;
@@ -150,7 +163,7 @@ impl Calls {
         .await;
         let (json, turn) =
             read.map_err(|_| Status::deadline_exceeded("the request did not arrive in time"))??;
-        let mut message = to_protobuf(rule.method.input(), &json)?;
+        let mut message = to_protobuf(rule.method.input(), &json, key.as_deref())?;
         drop((json, turn));
         if let Some(id) = resumes {
             message = resumed(&message, &id)?;
@@ -175,17 +188,13 @@ impl Calls {
         let events = stream::unfold(Some((replies, first, translated)), async move |rest| {
             let (mut replies, first, translated) = rest?;
             let next = if first.is_some() { Ok(first) } else { replies.next().await };
-            let (text, rest) = match next
-                .transpose()?
-                .and_then(|batch| to_event(rule, batch, &translated))
-            {
-                Ok(text) => (text, Some((replies, None, translated))),
-                Err(status) => (
-                    format!("event: error\ndata: {}\n\n", said(status.code(), status.message()).0)
-                        .into(),
-                    None,
-                ),
-            };
+            let (text, rest) =
+                match next.transpose()?.and_then(|batch| to_event(rule, batch, &translated)) {
+                    Ok(text) => (text, Some((replies, None, translated))),
+                    Err(status) => {
+                        (format!("event: error\ndata: {}\n\n", said(&status).0).into(), None)
+                    }
+                };
             Some((Ok::<_, Infallible>(Frame::data(text)), rest))
         });
         // The second header keeps nginx from holding events back.
@@ -245,19 +254,40 @@ fn is_json(headers: &HeaderMap) -> bool {
 }
 
 /// A misspelt field is refused: ignoring it would do something else than was meant.
-fn to_protobuf(input: MessageDescriptor, json: &[u8]) -> Result<Vec<u8>, Status> {
+fn to_protobuf(
+    input: MessageDescriptor,
+    json: &[u8],
+    key: Option<&str>,
+) -> Result<Vec<u8>, Status> {
     let json = json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json).trim_ascii();
     let name = input.name().to_owned();
     let mut reader =
         serde_json::Deserializer::from_slice(if json.is_empty() { b"{}" } else { json });
     let message = DynamicMessage::deserialize(input, &mut reader)
         .and_then(|message| reader.end().map(|()| message));
-    message.map(|message| message.encode_to_vec()).map_err(|error| {
+    let mut message = message.map_err(|error| {
         let complaint: String = error.to_string().chars().take(COMPLAINT_CHARACTERS_MAX).collect();
         Status::invalid_argument(format!(
             "the body is no {name}: {complaint}; /openapi.json has its fields"
         ))
-    })
+    })?;
+    if let Some(key) = key {
+        take_key(&mut message, key);
+    }
+    Ok(message.encode_to_vec())
+}
+
+/// The header `Idempotency-Key` counts as the field of that name. Clients send it with every POST, also with readings.
+fn take_key(message: &mut DynamicMessage, header: &str) {
+    let Some(Value::String(field)) = message.get_field_by_name_mut("idempotency_key") else {
+        return;
+    };
+    // The IETF's draft puts the key in quotation marks, and most clients do not.
+    let key = header.trim().trim_matches('"');
+    // Before the header counted, a program could send both. Its field goes on deciding.
+    if field.is_empty() {
+        key.clone_into(field);
+    }
 }
 
 fn decode(output: MessageDescriptor, reply: Bytes) -> Result<DynamicMessage, Status> {
@@ -340,11 +370,42 @@ mod tests {
     use super::*;
     use crate::access::rules::RULES;
 
+    // Goal: the header is the key of a change whose body has none, and does not disturb a reading.
+    #[test]
+    fn the_header_is_a_key() {
+        let read = |call: &str, json: &str, key| {
+            to_protobuf(
+                RULES[&format!("/tandem.api.v1.{call}")].method.input(),
+                json.as_bytes(),
+                key,
+            )
+            .unwrap()
+        };
+        let keyed = r#"{"idempotency_key": "k"}"#;
+        for (json, header) in [("{}", "k"), ("{}", "\"k\""), (keyed, "other")] {
+            assert_eq!(read("Contacts/Add", json, Some(header)), read("Contacts/Add", keyed, None));
+        }
+        assert!(read("Queues/List", "{}", Some("k")).is_empty());
+    }
+
+    // Goal: the refusal of a rate says so, and when to repeat, after its way through gRPC.
+    #[test]
+    fn a_rate_says_how_long_to_wait() {
+        let status = crate::api::reason::too_often(
+            Status::resource_exhausted("slow down"),
+            Duration::from_millis(32_500),
+        );
+        let status = Status::from_header_map(status.into_http::<Body>().headers()).unwrap();
+        assert_eq!(refusal(&status).headers()[header::RETRY_AFTER], "33");
+        assert!(said(&status).0.contains(r#""reason":"too_often""#));
+    }
+
     // Goal: damaged JSON is read or refused, both spellings of names and numbers are taken, and a misspelt field is named.
     #[test]
     fn damaged_input() {
-        let read =
-            |json: &[u8]| to_protobuf(RULES["/tandem.api.v1.Queues/Put"].method.input(), json);
+        let read = |json: &[u8]| {
+            to_protobuf(RULES["/tandem.api.v1.Queues/Put"].method.input(), json, None)
+        };
         let sample = br#"{"queue": {"name": "sales", "ring_ms": 20000, "overflow": [{"length": 3}], "settings": {"a": "b"}}}"#;
         tandem_seed::survives_damage(sample, |json| read(json).is_ok());
         assert_eq!(

@@ -1,6 +1,7 @@
 //! The port `[web] listen`: HTTPS with HTTP/1.1 and HTTP/2, on the threads that give way to calls.
 
 mod console;
+mod forwarded;
 mod json;
 mod openapi;
 mod routes;
@@ -34,9 +35,10 @@ use crate::{
     exit::{Exit, port_error},
     incoming::Port,
     node_config::Config,
+    open_files::Shares,
 };
 
-/// Connections to `[web] listen` from one address.
+/// Connections to `[web] listen` from one address that is no trusted proxy.
 /// At the limit: further ones are closed.
 const WEB_PER_SOURCE_MAX: usize = 4_096;
 /// The head of a request to `[web] listen`, in bytes.
@@ -89,12 +91,19 @@ impl Server {
 
     pub(crate) fn serve(self, gate: Arc<Gate>, console: ConsoleFiles) {
         let Self { listener, certificate, acceptor } = self;
+        let proxies = gate.membership.config().web.proxies();
         let site = Arc::new(Site::new(gate, Console::new(console)));
         background::runtime().spawn(certificate.keep());
         background::runtime().spawn(async move {
-            let mut port = Port::new("[web] listen", listener, WEB_PER_SOURCE_MAX);
+            let mut port = Port::of_anybody(
+                "[web] listen",
+                listener,
+                WEB_PER_SOURCE_MAX,
+                Shares::of_this_process().web,
+                proxies,
+            );
             loop {
-                let (stream, from, place) = port.next_of_anybody().await;
+                let (stream, from, place) = port.next().await;
                 let (acceptor, site) = (acceptor.clone(), Arc::clone(&site));
                 tokio::spawn(async move {
                     if let Err(error) = converse(stream, from.ip(), acceptor, site).await {

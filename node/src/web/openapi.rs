@@ -1,6 +1,9 @@
 //! The OpenAPI description of the API as JSON, made from the descriptors and their comments.
 
-use std::{collections::BTreeMap, sync::LazyLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
 
 use bytes::Bytes;
 use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor};
@@ -16,13 +19,16 @@ const ABOUT: &str = "Any node answers any call. Each call is a POST of JSON. Fie
 
 pub(super) static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| {
     let mut writer = Writer::default();
+    RULES.values().for_each(|rule| add_with_parts(&rule.method.input(), &mut writer.in_requests));
     let paths: Map<_, _> = RULES
         .iter()
         .map(|(path, rule)| (path.clone(), json!({"post": writer.operation(rule)})))
         .collect();
     let code = json!({"type": "string", "enum": CODES.map(|(_, name, _)| name)});
-    let error = json!({"type": "object", "required": ["code", "message"], "properties": {"code": code, "message": {"type": "string"}}});
+    let reason = json!({"type": "string", "description": "Tells the refusals of one code apart, as too_often and limit_reached. It is the code where that says enough."});
+    let error = json!({"type": "object", "required": ["code", "message"], "properties": {"code": code, "reason": reason, "message": {"type": "string"}}});
     writer.schemas.insert("Error".to_owned(), error);
+    let webhook = writer.webhook();
     let tags: Vec<_> = writer
         .tags
         .iter()
@@ -35,6 +41,7 @@ pub(super) static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| {
         "security": [{"token": []}],
         "tags": tags,
         "paths": paths,
+        "webhooks": {"events": {"post": webhook}},
         "components": {"schemas": writer.schemas, "securitySchemes": {"token": {"type": "http", "scheme": "bearer"}}},
     });
     format!("{document:#}\n").into()
@@ -44,9 +51,39 @@ pub(super) static DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| {
 struct Writer {
     schemas: Map<String, Value>,
     tags: BTreeMap<String, String>,
+    /// The messages that a program sends, and of which it may leave any field out.
+    in_requests: BTreeSet<String>,
+}
+
+fn add_with_parts(message: &MessageDescriptor, names: &mut BTreeSet<String>) {
+    if names.insert(message.full_name().to_owned()) {
+        for field in message.fields() {
+            if let Kind::Message(part) = field.kind() {
+                add_with_parts(&part, names);
+            }
+        }
+    }
 }
 
 impl Writer {
+    /// What a webhook's receiver gets.
+    fn webhook(&mut self) -> Value {
+        let events = json!({"type": "array", "items": reference("Event")});
+        let body = json!({"type": "object", "required": ["type", "timestamp", "data"], "properties": {
+            "type": {"type": "string", "description": "tandem.events, tandem.emergency or tandem.test"},
+            "timestamp": {"type": "string", "format": "date-time"},
+            "data": {"type": "object", "required": ["events"], "properties": {"events": events}},
+        }});
+        self.schemas.insert("WebhookMessage".to_owned(), body);
+        json!({
+            "operationId": "Webhook_Events",
+            "description": "Events in their order, signed as Standard Webhooks says.",
+            "security": [],
+            "requestBody": {"content": {JSON: {"schema": reference("WebhookMessage")}}},
+            "responses": {"200": {"description": "Any status from 200 to 299 acknowledges the events."}},
+        })
+    }
+
     fn operation(&mut self, rule: &Rule) -> Value {
         let (method, service) = (&rule.method, rule.method.parent_service());
         self.tags
@@ -102,7 +139,12 @@ impl Writer {
                 .fields()
                 .map(|field| (field.name().to_owned(), self.field(&field)))
                 .collect();
-            let schema = json!({"type": "object", "properties": properties});
+            let mut schema = json!({"type": "object", "properties": properties});
+            let always_there = message.fields().filter(|field| !field.supports_presence());
+            let required: Vec<_> = always_there.map(|field| field.name().to_owned()).collect();
+            if !required.is_empty() && !self.in_requests.contains(message.full_name()) {
+                schema["required"] = required.into();
+            }
             self.schemas.insert(
                 message.name().to_owned(),
                 described(schema, comment(&message.parent_file(), message.path())),
@@ -117,6 +159,10 @@ impl Writer {
                 json!({"type": "object", "additionalProperties": self.kind(entry.map_entry_value_field().kind())})
             }
             kind if field.is_list() => json!({"type": "array", "items": self.kind(kind)}),
+            // A stream leaves an event's absent part out, and a webhook writes null.
+            kind if field.supports_presence() && field.parent_message().name() == "Event" => {
+                json!({"oneOf": [self.kind(kind), {"type": "null"}]})
+            }
             kind => self.kind(kind),
         };
         let mut about = comment(&field.parent_file(), field.path());
@@ -174,4 +220,30 @@ fn comment(file: &FileDescriptor, path: &[i32]) -> String {
         .into_iter()
         .flat_map(str::split_whitespace);
     words.collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use tandem_proto::api::v1 as api;
+
+    use super::*;
+
+    // Goal: replies say which fields are always there, requests demand none, and an event fits its schema as a webhook
+    // writes it.
+    #[test]
+    fn schemas_fit_replies_requests_and_webhooks() {
+        let document: Value = serde_json::from_slice(&DOCUMENT).unwrap();
+        let schemas = &document["components"]["schemas"];
+        assert_eq!(schemas["AddContactReply"]["required"], json!(["id", "queue_len"]));
+        assert!(
+            ["AddContactRequest", "Grant"].iter().all(|name| schemas[name]["required"].is_null())
+        );
+        let event = json!(api::Event::default());
+        for name in schemas["Event"]["required"].as_array().unwrap() {
+            assert!(!event[name.as_str().unwrap()].is_null(), "{name}");
+        }
+        for (name, _) in event.as_object().unwrap().iter().filter(|(_, value)| value.is_null()) {
+            assert_eq!(schemas["Event"]["properties"][name]["oneOf"][1]["type"], "null", "{name}");
+        }
+    }
 }

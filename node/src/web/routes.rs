@@ -11,7 +11,9 @@ use hyper::{
 };
 use tonic::Code;
 
-use super::{console::Console, json, openapi};
+use tandem_callcontrol::settings::Network;
+
+use super::{console::Console, forwarded::client_of, json, openapi};
 use crate::{
     access::rules::RULES,
     api::{
@@ -25,7 +27,8 @@ pub(super) type Answer = Response<UnsyncBoxBody<Bytes, Infallible>>;
 const TEXT: &str = "text/plain; charset=utf-8";
 
 /// Unless it says otherwise, an answer is data for its one reader: not to be cached, sniffed, framed, or run as a page.
-const ALWAYS: [(HeaderName, &str); 5] = [
+const ALWAYS: [(HeaderName, &str); 6] = [
+    (header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after"),
     (header::CACHE_CONTROL, "no-store"),
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
     (header::CONTENT_SECURITY_POLICY, "default-src 'none'; frame-ancestors 'none'"),
@@ -36,7 +39,7 @@ const PREFLIGHT: [(HeaderName, &str); 3] = [
     (header::ACCESS_CONTROL_ALLOW_METHODS, "POST"),
     (
         header::ACCESS_CONTROL_ALLOW_HEADERS,
-        "authorization, content-type, last-event-id, connect-protocol-version, connect-timeout-ms",
+        "authorization, content-type, idempotency-key, last-event-id, connect-protocol-version, connect-timeout-ms",
     ),
     (header::ACCESS_CONTROL_MAX_AGE, "7200"),
 ];
@@ -45,14 +48,31 @@ pub(super) struct Site {
     gate: Arc<Gate>,
     calls: json::Calls,
     console: Console,
+    proxies: Vec<Network>,
+    shared_origin: Option<String>,
+    hsts: Option<HeaderValue>,
 }
 
 impl Site {
     pub(super) fn new(gate: Arc<Gate>, console: Console) -> Self {
-        Self { calls: json::Calls::new(Arc::clone(&gate)), gate, console }
+        let web = &gate.membership.config().web;
+        let (proxies, shared_origin) = (web.proxies(), web.shared_origin());
+        let hsts = match web.hsts_s {
+            0 => None,
+            seconds => HeaderValue::try_from(format!("max-age={seconds}")).ok(),
+        };
+        Self {
+            calls: json::Calls::new(Arc::clone(&gate)),
+            gate,
+            console,
+            proxies,
+            shared_origin,
+            hsts,
+        }
     }
 
-    pub(super) async fn answer(&self, source: IpAddr, request: Request<Incoming>) -> Answer {
+    pub(super) async fn answer(&self, peer: IpAddr, request: Request<Incoming>) -> Answer {
+        let source = client_of(peer, request.headers(), &self.proxies);
         let origin = self.own_origin(request.headers().get(header::ORIGIN)).await;
         let (method, path) = (request.method(), request.uri().path());
         let is_read = [Method::GET, Method::HEAD].contains(method);
@@ -89,6 +109,9 @@ impl Site {
         answer
             .headers_mut()
             .extend(origin.map(|origin| (header::ACCESS_CONTROL_ALLOW_ORIGIN, origin)));
+        answer
+            .headers_mut()
+            .extend(self.hsts.clone().map(|hsts| (header::STRICT_TRANSPORT_SECURITY, hsts)));
         for (name, value) in ALWAYS {
             answer.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
         }
@@ -109,7 +132,8 @@ impl Site {
     /// The origin of a page, if a node of this cluster has served it.
     async fn own_origin(&self, origin: Option<&HeaderValue>) -> Option<HeaderValue> {
         let origin = origin?;
-        self.origins().await.iter().any(|url| url == origin).then(|| origin.clone())
+        let origins = self.origins().await;
+        origins.iter().chain(&self.shared_origin).any(|url| url == origin).then(|| origin.clone())
     }
 
     /// Hands the provider's code to the console, or shows it to the person, who takes it to the program that waits for it.

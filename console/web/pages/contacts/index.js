@@ -79,7 +79,7 @@ async function exportRecords(request) {
   if (hasMore) throw new Error(t.common.tooManyRows(count(RECORDS_EXPORTED_MAX)));
   if (isIncomplete) throw new Error(t.common.incomplete);
   const head =
-    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by";
+    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by began_utc ended_utc";
   const rows = records.map((row) => [
     ...[
       row.id,
@@ -99,6 +99,7 @@ async function exportRecords(request) {
       row.billable_s,
     ],
     ...[row.end_reason, row.outcome, row.note, row.direction, row.result, row.placed_by],
+    ...[row.began_utc_ms, row.ended_utc_ms].map((utcMs) => `${new Date(utcMs).toISOString().slice(0, 19)}Z`),
   ]);
   saveCsv("contacts.csv", [head.split(" "), ...rows]);
 }

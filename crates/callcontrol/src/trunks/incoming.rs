@@ -35,6 +35,8 @@ impl CallControl {
         let peer = |line: &TrunkState| TlsPeer {
             networks: line.networks.clone(),
             names: line.trunk.certificate_names().cloned().collect(),
+            fingerprints: line.trunk.certificate_fingerprints.clone(),
+            withholds_certificate: line.trunk.withhold_certificate,
             is_mutual: line.trunk.mutual_tls,
         };
         self.core

@@ -6,8 +6,8 @@ use tandem_routing::{command::Command as QueueCommand, name::Name, table::Row, t
 
 use super::{
     AccessCommand, AccessRejection, AllowedHost, Author, Delivery, DeliveryReport, Grant,
-    NewSecret, Proof, Provider, RoleRule, Token, TokenDigest, User, UserKey, VersionAuthors,
-    WebAddress, Webhook, WebhookSpec,
+    NewSecret, Proof, Provider, RoleRule, SealedHeader, Token, TokenDigest, User, UserKey,
+    VersionAuthors, WebAddress, Webhook, WebhookHeader, WebhookSpec, WrongCodes,
     bounds::{host_of, hosts_of_flow},
 };
 use crate::{
@@ -40,16 +40,27 @@ impl Machine {
                 self.put_user(name, grant, password.as_ref())?;
             }
             AccessCommand::RemoveUser(key) => {
-                self.end_sessions(&self.user(key)?.author(), None);
-                self.users.remove(key);
+                self.user(key)?;
+                self.remove_user(key);
             }
             AccessCommand::SetPassword { user, password, keep } => {
                 self.end_sessions(&self.user(user)?.author(), *keep);
                 self.users.update(user, |row| row.password = Some(password.clone()));
+                self.wrong_codes.remove(user);
             }
             AccessCommand::SetSecondFactor { user, factor } => {
                 self.user(user)?;
                 self.users.update(user, |row| row.second_factor.clone_from(factor));
+            }
+            AccessCommand::ReplaceSecondFactor { user, factor, keep } => {
+                self.end_sessions(&self.user(user)?.author(), *keep);
+                self.users.update(user, |row| row.second_factor = Some(factor.clone()));
+            }
+            AccessCommand::CountWrongCode(user) => {
+                self.user(user)?;
+                let before = self.wrong_codes.get(user).map_or(0, |row| row.count);
+                self.wrong_codes
+                    .insert(WrongCodes { user: user.clone(), count: before.saturating_add(1) });
             }
             AccessCommand::SignIn { user, password_nonce, code_step, session } => {
                 self.sign_in(user, password_nonce, *code_step, *session, utc)?;
@@ -69,9 +80,15 @@ impl Machine {
             AccessCommand::PutHost(host) => self.put_host(host)?,
             AccessCommand::RemoveHost { tenant, host } => self.remove_host(*tenant, host)?,
             AccessCommand::PutWebhook(spec) => return self.put_webhook(spec, utc),
+            AccessCommand::PutWebhookWithHeader(spec, header) => {
+                let reply = self.put_webhook(spec, utc)?;
+                self.set_webhook_header(spec, header.clone());
+                return Ok(reply);
+            }
             AccessCommand::RemoveWebhook { tenant, name } => {
                 let missing = || AccessRejection::WebhookMustExist(name.clone());
                 self.webhooks.remove(&(*tenant, name.clone())).ok_or_else(missing)?;
+                self.webhook_headers.remove(&(*tenant, name.clone()));
             }
             AccessCommand::ReportDeliveries(reports) => {
                 reports.iter().for_each(|report| self.report_delivery(report));
@@ -90,6 +107,13 @@ impl Machine {
         self.users.get(key).ok_or_else(|| AccessRejection::UserMustExist(key.1.clone()))
     }
 
+    pub(super) fn remove_user(&mut self, key: &UserKey) {
+        if let Some(author) = self.users.remove(key).map(User::author) {
+            self.end_sessions(&author, None);
+            self.wrong_codes.remove(key);
+        }
+    }
+
     fn check_owner(&self, tenant: TenantId) -> Result<(), AccessRejection> {
         if tenant == TenantId::CLUSTER || self.has_tenant(tenant) {
             return Ok(());
@@ -104,6 +128,7 @@ impl Machine {
         password: Option<&Sealed>,
     ) -> Result<(), Rejection> {
         self.check_owner(grant.tenant)?;
+        self.check_agent_of(grant)?;
         let before = self.users.get(&(grant.tenant, name.to_owned())).cloned();
         if before.is_none() {
             room("users", self.users.len(), USERS_MAX)?;
@@ -120,6 +145,9 @@ impl Machine {
             password: password.cloned().or_else(|| before.as_ref()?.password.clone()),
             second_factor: before.as_ref().and_then(|row| row.second_factor.clone()),
         };
+        if password.is_some() {
+            self.wrong_codes.remove(&user.key());
+        }
         // A session holds the grant that it was opened with.
         if before.as_ref() != Some(&user) {
             self.end_sessions(&user.author(), None);
@@ -142,6 +170,9 @@ impl Machine {
         };
         let user = self.users.get(key).filter(is_checked);
         let mut user = user.ok_or(AccessRejection::SignInMustBeCurrent)?.clone();
+        if self.is_locked(key) {
+            return Err(AccessRejection::UserMustNotBeLocked.into());
+        }
         if let Some((factor, step)) = user.second_factor.as_mut().zip(code_step) {
             if step <= factor.used_step {
                 return Err(AccessRejection::CodeMustBeNew.into());
@@ -151,12 +182,14 @@ impl Machine {
         let expires = UtcMillis(utc.0.saturating_add(SESSION_MS));
         let session = Token { digest, holder: user.author(), grant: user.grant.clone(), expires };
         self.put_token(session, utc)?;
+        self.wrong_codes.remove(key);
         self.users.insert(user);
         Ok(())
     }
 
     fn put_token(&mut self, token: Token, utc: UtcMillis) -> Result<(), Rejection> {
         self.check_owner(token.holder.tenant)?;
+        self.check_agent_of(&token.grant)?;
         // The rules may have changed while the node asked the provider. An agent's name comes from a claim.
         let gives = |rule: &RoleRule| {
             Grant { agent: token.grant.agent.clone(), ..rule.grant.clone() } == token.grant
@@ -311,6 +344,10 @@ impl Machine {
                 (new.clone(), old, Reply::Secret(new))
             }
         };
+        // A secret must never go to another host than the one that it was given for.
+        if before.as_ref().is_some_and(|old| host_of(&old.url) != host_of(&url)) {
+            self.set_webhook_header(spec, None);
+        }
         let now = At { index: self.feed_head().index + 1, position: 0 };
         let (next, gaps) = before.map_or((now, 0), |old| (old.delivery.next, old.delivery.gaps));
         let delivery = Delivery { next: from.unwrap_or(next), gaps, ..Delivery::default() };
@@ -330,6 +367,15 @@ impl Machine {
             delivery,
         });
         Ok(reply)
+    }
+
+    fn set_webhook_header(&mut self, spec: &WebhookSpec, header: Option<SealedHeader>) {
+        let (tenant, webhook) = (spec.tenant, spec.name.clone());
+        if let Some(header) = header {
+            self.webhook_headers.insert(WebhookHeader { tenant, webhook, header });
+        } else {
+            self.webhook_headers.remove(&(tenant, webhook));
+        }
     }
 
     fn report_delivery(
@@ -363,10 +409,13 @@ impl Machine {
         if let Some(provider) = &mut provider {
             provider.rules.retain(|rule| !is_gone(rule.grant.tenant));
         }
-        users.iter().for_each(|key| _ = self.users.remove(key));
+        users.iter().for_each(|key| self.remove_user(key));
         tokens.into_iter().for_each(|digest| self.remove_token(digest));
         hosts.iter().for_each(|key| _ = self.allowed_hosts.remove(key));
-        webhooks.iter().for_each(|key| _ = self.webhooks.remove(key));
+        for key in &webhooks {
+            self.webhooks.remove(key);
+            self.webhook_headers.remove(key);
+        }
         if let Some(provider) = provider {
             self.provider.insert(provider);
         }
@@ -402,6 +451,7 @@ impl Machine {
         secrets::replace(&mut self.provider, new);
         secrets::replace(&mut self.allowed_hosts, new);
         secrets::replace(&mut self.webhooks, new);
+        secrets::replace(&mut self.webhook_headers, new);
     }
 }
 

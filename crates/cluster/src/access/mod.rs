@@ -5,6 +5,7 @@
 
 mod apply;
 pub mod bounds;
+mod identities;
 mod rejection;
 mod rows;
 
@@ -14,10 +15,11 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{name::Name, time::UtcMillis};
 
 pub use self::{
+    identities::{FormerTenant, Hire},
     rejection::AccessRejection,
     rows::{
         AllowedHost, Delivery, Provider, RoleRule, SecondFactor, Token, User, VersionAuthors,
-        WebAddress, Webhook,
+        WebAddress, Webhook, WebhookHeader, WrongCodes,
     },
 };
 use crate::{audit::Note, command::Command, feed::At, ids::TenantId, seal::Sealed};
@@ -271,6 +273,23 @@ pub enum AccessCommand {
     SetWebAddress(Option<String>),
     /// Records something in the audit that is no change of the state.
     Note(Note),
+    /// Somebody has given the user's password with a wrong one-time code.
+    CountWrongCode(UserKey),
+    /// Gives a user this second factor, and ends their other sessions, which were opened without it.
+    ReplaceSecondFactor {
+        user: UserKey,
+        factor: SecondFactor,
+        keep: Option<TokenDigest>,
+    },
+    /// Puts a webhook, and sets or removes its header. [`Self::PutWebhook`] keeps the header while the host stays.
+    PutWebhookWithHeader(WebhookSpec, Option<SealedHeader>),
+}
+
+/// A header of HTTP whose value is a secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealedHeader {
+    pub name: String,
+    pub value: Sealed,
 }
 
 /// What an administrator says of a webhook.
@@ -315,6 +334,7 @@ pub enum SecretKind {
     Provider,
     HostToken,
     Webhook,
+    WebhookHeader,
     /// What a sign-on remembers while the person is at the identity provider.
     SignOnState,
 }
@@ -329,6 +349,7 @@ impl SecretKind {
             Self::Provider => "provider",
             Self::HostToken => "host-token",
             Self::Webhook => "webhook",
+            Self::WebhookHeader => "webhook-header",
             Self::SignOnState => "sign-on",
         };
         format!("tandem/{kind}/1/{}/{name}", tenant.0).into_bytes()
@@ -337,20 +358,30 @@ impl SecretKind {
 
 impl AccessCommand {
     /// The secrets in it that are sealed anew for each try.
-    pub(crate) fn secret_mut(&mut self) -> Option<&mut Sealed> {
-        match self {
+    pub(crate) fn secrets_mut(&mut self) -> impl Iterator<Item = &mut Sealed> {
+        fn of_webhook(spec: &mut WebhookSpec) -> Option<&mut Sealed> {
+            let (NewSecret::IfNew(secret) | NewSecret::Replace(secret)) = &mut spec.secret;
+            Some(secret)
+        }
+        let mut second = None;
+        let first = match self {
             Self::PutUser { password, .. } => password.as_mut(),
             Self::SetPassword { password, .. } => Some(password),
             Self::SetSecondFactor { factor, .. } => {
                 factor.as_mut().map(|factor| &mut factor.secret)
             }
-            Self::SetProvider(provider) => provider.as_mut()?.client_secret.as_mut(),
+            Self::ReplaceSecondFactor { factor, .. } => Some(&mut factor.secret),
+            Self::SetProvider(provider) => {
+                provider.as_mut().and_then(|provider| provider.client_secret.as_mut())
+            }
             Self::PutHost(host) => host.token.as_mut(),
-            Self::PutWebhook(WebhookSpec {
-                secret: NewSecret::IfNew(secret) | NewSecret::Replace(secret),
-                ..
-            }) => Some(secret),
-            Self::RemoveUser(_)
+            Self::PutWebhook(spec) => of_webhook(spec),
+            Self::PutWebhookWithHeader(spec, header) => {
+                second = header.as_mut().map(|header| &mut header.value);
+                of_webhook(spec)
+            }
+            Self::CountWrongCode(_)
+            | Self::RemoveUser(_)
             | Self::SignIn { .. }
             | Self::PutToken(_)
             | Self::RevokeToken { .. }
@@ -361,6 +392,7 @@ impl AccessCommand {
             | Self::ReportDeliveries(_)
             | Self::SetWebAddress(_)
             | Self::Note(_) => None,
-        }
+        };
+        first.into_iter().chain(second)
     }
 }

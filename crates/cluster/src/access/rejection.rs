@@ -62,4 +62,8 @@ pub enum AccessRejection {
         "a tenant's own credentials can give it {limit} {what}, and it has so many; remove some, or ask the cluster's administrator"
     )]
     ShareMustHaveRoom { what: String, limit: u64 },
+    #[error(
+        "this user's password was given with too many wrong codes, so somebody else may know it; an administrator sets a new one with `tandem user password`"
+    )]
+    UserMustNotBeLocked,
 }

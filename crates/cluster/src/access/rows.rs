@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tandem_routing::{name::Name, table::Table, time::UtcMillis};
 
-use super::{Author, Grant, Proof, Right, TokenDigest, UserKey};
+use super::{Author, Grant, Proof, Right, SealedHeader, TokenDigest, UserKey};
 use crate::{
     feed::At,
     ids::{NodeId, TenantId},
+    limits::WRONG_CODES_MAX,
     machine::Machine,
     rows::rows,
     seal::Sealed,
@@ -37,6 +38,13 @@ pub struct SecondFactor {
     pub secret: Sealed,
     /// The time step of the last code that was used. Each code works once.
     pub used_step: u64,
+}
+
+/// How many wrong one-time codes were given with a user's password since they last signed in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WrongCodes {
+    pub user: UserKey,
+    pub count: u32,
 }
 
 /// A program's token, or a person's session.
@@ -107,6 +115,14 @@ pub struct Webhook {
     pub delivery: Delivery,
 }
 
+/// The header by which a webhook's requests pass a gateway.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookHeader {
+    pub tenant: TenantId,
+    pub webhook: Name,
+    pub header: SealedHeader,
+}
+
 /// How sending goes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivery {
@@ -143,6 +159,8 @@ rows! {
     Provider by (): |_row| (TenantId::CLUSTER, ()), |()| [0_u8; 0];
     AllowedHost by (TenantId, String): |row| (row.tenant, (row.tenant, row.host.clone())), |(_, host)| host.bytes();
     Webhook by (TenantId, Name): |row| (row.tenant, (row.tenant, row.name.clone())), |(_, name)| name.as_str().bytes();
+    WrongCodes by UserKey: |row| (row.user.0, row.user.clone()), |(_, name)| name.bytes();
+    WebhookHeader by (TenantId, Name): |row| (row.tenant, (row.tenant, row.webhook.clone())), |(_, name)| name.as_str().bytes();
     WebAddress by NodeId: |_row| (TenantId::CLUSTER, _row.node), |node| node.0.to_be_bytes();
     VersionAuthors by u64: |_row| (TenantId::CLUSTER, _row.first), |first| first.to_be_bytes();
 }
@@ -188,6 +206,17 @@ impl Machine {
     #[must_use]
     pub fn webhooks(&self) -> &Table<Webhook> {
         &self.webhooks
+    }
+
+    #[must_use]
+    pub fn webhook_headers(&self) -> &Table<WebhookHeader> {
+        &self.webhook_headers
+    }
+
+    /// True when so many wrong one-time codes were given that the user's password counts as stolen.
+    #[must_use]
+    pub fn is_locked(&self, user: &UserKey) -> bool {
+        self.wrong_codes.get(user).is_some_and(|row| row.count >= WRONG_CODES_MAX)
     }
 
     /// The web addresses of the members.

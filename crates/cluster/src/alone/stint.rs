@@ -494,15 +494,19 @@ fn can_be_merged(command: &Command) -> bool {
             | AccessCommand::SetProvider(_)
             | AccessCommand::PutHost(_)
             | AccessCommand::RemoveHost { .. }
+            | AccessCommand::CountWrongCode(_)
+            | AccessCommand::ReplaceSecondFactor { .. }
             | AccessCommand::PutWebhook(_)
+            | AccessCommand::PutWebhookWithHeader(..)
             | AccessCommand::RemoveWebhook { .. }
             | AccessCommand::ReportDeliveries(_)
             | AccessCommand::SetWebAddress(_) => false,
         },
         Command::History(command) => match **command {
-            HistoryCommand::SetOutcome { .. } => true,
+            HistoryCommand::SetOutcome { .. } | HistoryCommand::GiveOutcome { .. } => true,
             HistoryCommand::EraseCaller { .. }
             | HistoryCommand::ReportErased(_)
+            | HistoryCommand::TellErased { .. }
             | HistoryCommand::ReportRefused(_) => false,
         },
         Command::Outgoing(command) => match **command {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use tandem_routing::{
     command::{Command as QueueCommand, Event},
-    versions::ACCESS_SINCE,
+    versions::{ACCESS_SINCE, INTEGRATIONS_SINCE},
 };
 
 use crate::{
@@ -23,7 +23,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         let current = self.configuration_version();
-        if apply.base != current {
+        if !self.is_unchanged_since(apply.tenant, apply.base) {
             return Err(Rejection::ConfigurationMustBeCurrent { base: apply.base, current });
         }
         apply.check().map_err(Rejection::Malformed)?;
@@ -156,6 +156,24 @@ impl Machine {
         self.configuration
             .iter()
             .filter(move |row| row.tenant == tenant || sites && row.tenant == TenantId::CLUSTER)
+    }
+
+    /// True when a plan that a tenant has made for this version still holds: only other tenants have changed theirs.
+    #[must_use]
+    pub fn is_unchanged_since(&self, tenant: TenantId, version: u64) -> bool {
+        let current = self.configuration_version();
+        if version >= current || self.header().machine_version < INTEGRATIONS_SINCE {
+            return version == current;
+        }
+        // A tenant's last row is dropped only when it is the oldest of all. So an older row proves that none is missing.
+        let is_remembered = self.configuration.len() < CONFIGURATION_VERSIONS_KEPT
+            || self.configuration.iter().next().is_some_and(|oldest| oldest.first <= version);
+        // The cluster's changes count too: the steps of a rebalance plan change a tenant's agents.
+        let mut counting = self
+            .configuration
+            .iter()
+            .filter(|row| [tenant, TenantId::CLUSTER].contains(&row.tenant));
+        is_remembered && counting.all(|row| row.last <= version)
     }
 
     /// The version of the configuration that is in force; 0 before anything was configured.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use tandem_routing::{
     command::{Command as QueueCommand, Event},
     digest::Digest,
+    versions::IDENTITIES_SINCE,
 };
 
 use crate::{
@@ -220,6 +221,9 @@ impl Machine {
                 return Err(Rejection::RowsMustBeConverted { to, in_force });
             }
             self.queue.inherit_settings(header.machine_version, to);
+            if header.machine_version < IDENTITIES_SINCE && to >= IDENTITIES_SINCE {
+                self.end_grants_without_agent();
+            }
             self.put_header(Header { machine_version: to, ..header });
         }
         Ok(Reply::Done)

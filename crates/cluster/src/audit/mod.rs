@@ -230,7 +230,10 @@ impl Machine {
             Command::Access(access) => {
                 let host = match &**access {
                     AccessCommand::PutHost(row) => row.host.clone(),
-                    AccessCommand::PutWebhook(spec) => host_of(&spec.url).unwrap_or_default(),
+                    AccessCommand::PutWebhook(spec)
+                    | AccessCommand::PutWebhookWithHeader(spec, _) => {
+                        host_of(&spec.url).unwrap_or_default()
+                    }
                     _ => return Ok(()),
                 };
                 return self.bounds(limit).check_host(host);

@@ -284,7 +284,8 @@ impl Machine {
                 | RecordingCommand::ReportStore(_) => return (TenantId::CLUSTER, Vec::new()),
             },
             Command::History(command) => match &**command {
-                HistoryCommand::SetOutcome { outcome, .. } => {
+                HistoryCommand::SetOutcome { outcome, .. }
+                | HistoryCommand::GiveOutcome { outcome, .. } => {
                     let code = outcome.code.as_ref().map(|code| ("outcome", text(code)));
                     let note = (!outcome.note.is_empty()).then(|| ("note", text("set")));
                     (
@@ -296,7 +297,9 @@ impl Machine {
                 HistoryCommand::EraseCaller { tenant, .. } => {
                     (*tenant, named("erasure", self.queue.counters().ordinal.0, []))
                 }
-                HistoryCommand::ReportErased(_) | HistoryCommand::ReportRefused(_) => {
+                HistoryCommand::ReportErased(_)
+                | HistoryCommand::TellErased { .. }
+                | HistoryCommand::ReportRefused(_) => {
                     return (TenantId::CLUSTER, Vec::new());
                 }
             },
@@ -476,7 +479,9 @@ impl Machine {
             Asked::RemoveUser(key) | Asked::SetSecondFactor { user: key, factor: None } => {
                 user(key, None)
             }
-            Asked::SetSecondFactor { user: key, .. } => user(key, Some("second_factor_key")),
+            Asked::SetSecondFactor { user: key, .. }
+            | Asked::ReplaceSecondFactor { user: key, .. } => user(key, Some("second_factor_key")),
+            Asked::CountWrongCode(key) => (key.0, named("user", &key.1, [("code", text("wrong"))])),
             Asked::SetPassword { user: key, .. } => user(key, Some("password")),
             Asked::SignIn { user: key, .. } | Asked::EndSessions(key) => {
                 (key.0, named("user", &key.1, []))
@@ -507,12 +512,17 @@ impl Machine {
             Asked::RemoveHost { tenant, host } => {
                 (*tenant, Subject::Host(*tenant, host.clone(), None))
             }
-            Asked::PutWebhook(spec) => {
+            Asked::PutWebhook(spec) | Asked::PutWebhookWithHeader(spec, _) => {
+                let header = if let Asked::PutWebhookWithHeader(_, header) = command {
+                    Some(("header", text(header.as_ref().map_or("removed", |header| &header.name))))
+                } else {
+                    None
+                };
                 let secret =
                     matches!(spec.secret, NewSecret::Replace(_)).then(|| ("secret", text("set")));
                 let from =
                     spec.from.map(|at| ("from", text(format!("{}:{}", at.index, at.position))));
-                let asked = secret.into_iter().chain(from).collect();
+                let asked = secret.into_iter().chain(from).chain(header).collect();
                 (spec.tenant, Subject::Webhook(spec.tenant, spec.name.clone(), asked))
             }
             Asked::RemoveWebhook { tenant, name } => {

@@ -85,7 +85,7 @@ impl fmt::Debug for Document {
 pub struct ApplyConfiguration {
     /// The tenant whose configuration changes.
     pub tenant: TenantId,
-    /// The version that the changes were made for; refused when another one is in force.
+    /// The version that the changes were made for; refused when the tenant's configuration has changed since.
     pub base: u64,
     /// Tells what was asked for: a repeat under the same idempotency key is known by it, though its changes
     /// differ because the first one was carried out.

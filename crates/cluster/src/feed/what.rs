@@ -329,6 +329,16 @@ pub enum What {
     },
     /// An emergency call has begun or ended. The log may learn of it much later.
     Emergency(Box<EmergencyCall>),
+    /// A contact's outcome or note was set or removed. The note is personal data, and stays in the record.
+    OutcomeGiven {
+        contact: ContactId,
+        agent: Option<Name>,
+        code: Option<Name>,
+    },
+    /// A contact's caller is being erased.
+    ContactErased {
+        contact: ContactId,
+    },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.
@@ -429,7 +439,9 @@ impl What {
             | Self::HelpAsked { contact, .. }
             | Self::OutgoingBegun { contact, .. }
             | Self::OutgoingAnswered { contact, .. }
-            | Self::OutgoingEnded { contact, .. } => Some(*contact),
+            | Self::OutgoingEnded { contact, .. }
+            | Self::OutcomeGiven { contact, .. }
+            | Self::ContactErased { contact } => Some(*contact),
             Self::AgentLoggedIn { .. }
             | Self::AgentLoggedOut { .. }
             | Self::AgentChanged { .. }

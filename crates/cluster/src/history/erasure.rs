@@ -39,7 +39,7 @@ impl Erasure {
     /// True for what this caller did before the erasure.
     #[must_use]
     pub fn is_about(&self, tenant: TenantId, caller: &CallerNumber, time: ClusterTime) -> bool {
-        tenant == self.tenant && time <= self.asked && self.spellings.contains(caller)
+        tenant == self.tenant && time <= self.asked && caller.is_among(&self.spellings)
     }
 
     /// Takes the caller out of an ended contact, and says whether it was theirs. Its times stay, for bills.

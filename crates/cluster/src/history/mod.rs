@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     encode::append,
     entity::{Contact, ContactV1, EndReason},
-    name::CallerNumber,
+    name::{CallerNumber, Name},
     table::{RowChange, Was},
     time::ClusterTime,
 };
@@ -19,8 +19,10 @@ use tandem_routing::{
 use self::{outcome::Outcome, record::Record};
 use crate::{
     command::{self, Reply},
+    feed::What,
     figures::refusals::Tally,
-    ids::{GroupId, NodeId, Ordinal, TenantId},
+    ids::{ContactId, GroupId, NodeId, Ordinal, TenantId},
+    limits::ERASED_CONTACTS_TOLD_MAX,
     machine::{Machine, history_key},
 };
 
@@ -35,12 +37,16 @@ pub enum HistoryCommand {
     /// Replaces the outcome that a contact had. The proposer has checked that the contact is the tenant's.
     /// That of a contact that has `ended` expires with it.
     SetOutcome { outcome: Outcome, ended: Option<ClusterTime> },
-    /// Erases what is stored about a caller, under each spelling of their number.
+    /// Erases what is stored about a caller, under each spelling of their number. The first is as it was asked for.
     EraseCaller { tenant: TenantId, spellings: Vec<CallerNumber> },
     /// The proposer's history no longer has what this erasure is about.
     ReportErased(Ordinal),
     /// All tallies of refused calls that the proposer does not know to be counted.
     ReportRefused(Vec<Tally>),
+    /// The same as [`Self::SetOutcome`], with an event. The agent is the one who gives it, or else the contact's last.
+    GiveOutcome { outcome: Outcome, ended: Option<ClusterTime>, agent: Option<Name> },
+    /// The proposer has found that an erasure is about these contacts, which only a history can tell. Each gets an event.
+    TellErased { contacts: Vec<(TenantId, ContactId)> },
 }
 
 impl Machine {
@@ -51,6 +57,21 @@ impl Machine {
     ) -> command::Outcome {
         match command {
             HistoryCommand::SetOutcome { outcome, ended } => self.set_outcome(outcome, *ended)?,
+            HistoryCommand::GiveOutcome { outcome, ended, agent } => {
+                self.set_outcome(outcome, *ended)?;
+                let (contact, agent, code) = (outcome.contact, agent.clone(), outcome.code.clone());
+                self.tell_feed(outcome.tenant, What::OutcomeGiven { contact, agent, code });
+            }
+            HistoryCommand::TellErased { contacts } => {
+                if contacts.len() > ERASED_CONTACTS_TOLD_MAX {
+                    return Err(command::Rejection::Malformed(
+                        "too many erased contacts at once".into(),
+                    ));
+                }
+                for &(tenant, contact) in contacts {
+                    self.tell_feed(tenant, What::ContactErased { contact });
+                }
+            }
             HistoryCommand::EraseCaller { tenant, spellings } => {
                 self.erase_caller(*tenant, spellings)?
             }

@@ -2,22 +2,27 @@
 
 use tandem_cluster::{
     access::{
-        AccessCommand, AccessRejection, Attributed, Author, Grant, Origin, Proof, Role,
-        SecondFactor, TokenDigest,
+        AccessCommand, AccessRejection, Attributed, Author, Grant, NewSecret, Origin, Proof, Role,
+        SealedHeader, SecondFactor, Token, TokenDigest, WebhookSpec,
     },
     audit::{Fate, Record},
     command::{Command, Outcome, Rejection},
+    configuration::ApplyConfiguration,
     ids::{ClusterId, TenantId},
-    limits::{CONFIGURATION_VERSIONS_KEPT, IDEMPOTENCY_KEYS_PER_TENANT_MAX, SESSIONS_PER_USER_MAX},
+    limits::{
+        CONFIGURATION_VERSIONS_KEPT, IDEMPOTENCY_KEYS_PER_TENANT_MAX, SESSIONS_PER_USER_MAX,
+        WRONG_CODES_MAX,
+    },
     refounding::Calls,
     seal::Sealed,
 };
 use tandem_routing::{
-    command::{AgentSpec, Command as QueueCommand, NumberSpec, QueueSpec},
-    entity::{EndReason, SiteState},
+    command::{AgentSpec, Command as QueueCommand, Enqueue, NumberSpec, QueueSpec},
+    entity::{Channel, EndReason, SiteState},
+    name::CallerNumber,
     settings::Value,
     time::{Millis, UtcMillis},
-    versions::ACCESS_SINCE,
+    versions::{ACCESS_SINCE, IDENTITIES_SINCE},
 };
 
 use crate::common::{Sim, TENANT, admission, name};
@@ -239,4 +244,186 @@ fn a_tenant_keeps_its_history() {
     }
     assert_eq!(sim.machine.configuration().len(), CONFIGURATION_VERSIONS_KEPT);
     assert_eq!(sim.machine.configuration_of(acme).count(), 1);
+}
+
+fn sealed(byte: u8) -> Sealed {
+    Sealed { key: 0, nonce: [byte; 24], bytes: vec![byte] }
+}
+
+fn hire_zoe_with_credentials(sim: &mut Sim) {
+    let agent =
+        AgentSpec { name: name("zoe"), site: name("lon"), skills: [].into(), queues: [].into() };
+    sim.queue(QueueCommand::PutAgent { tenant: TENANT, agent }).unwrap();
+    let tenant = TenantId::CLUSTER;
+    let grant = Grant { role: Role::Agent, tenant, agent: Some(name("zoe")), rights: [].into() };
+    let holder = Author { tenant, proof: Proof::Token, name: "desk".to_owned() };
+    let token = Token {
+        digest: TokenDigest::of("desk"),
+        holder,
+        grant: grant.clone(),
+        expires: UtcMillis(u64::MAX),
+    };
+    sim.propose(1, AccessCommand::PutToken(token).into()).unwrap();
+    sim.propose(1, AccessCommand::PutUser { name: "zoe".to_owned(), grant, password: None }.into())
+        .unwrap();
+}
+
+// Goal: credentials end with their agent, also those that an older release has left, and the next agent of that name
+// begins later. Other people's credentials stay.
+#[test]
+fn credentials_end_with_their_agent() {
+    let remove = QueueCommand::RemoveAgent { tenant: TENANT, agent: name("zoe") };
+    let credentials = |sim: &Sim| sim.machine.users().len() + sim.machine.tokens().len();
+    let mut sim = Sim::of_version(IDENTITIES_SINCE - 1);
+    put_user(&mut sim, TENANT, Role::Admin);
+    hire_zoe_with_credentials(&mut sim);
+    sim.queue(remove.clone()).unwrap();
+    assert_eq!(credentials(&sim), 3, "old entries do what they did");
+    sim.propose(1, Command::RaiseMachineVersion { to: IDENTITIES_SINCE }).unwrap();
+    assert_eq!(credentials(&sim), 1);
+
+    sim.time = 5_000;
+    hire_zoe_with_credentials(&mut sim);
+    assert_eq!(sim.reloaded().hired_at(TENANT, &name("zoe")).0, 5_000);
+    assert_eq!(credentials(&sim), 3);
+    sim.queue(remove).unwrap();
+    assert_eq!(credentials(&sim), 1);
+}
+
+// Goal: a removed tenant's name is kept for its bill.
+#[test]
+fn a_removed_tenant_leaves_its_name() {
+    let (mut sim, acme) = with_tenant();
+    sim.queue(QueueCommand::RemoveTenant { name: name("acme") }).unwrap();
+    let former: Vec<_> =
+        sim.reloaded().former_tenants().map(|row| (row.id, row.name.clone())).collect();
+    assert_eq!(former, [(acme, name("acme"))]);
+}
+
+// Goal: a second factor ends the sessions from before it. Wrong codes in a row lock the user, at whichever nodes they are
+// given, until the password is new.
+#[test]
+fn wrong_codes_come_to_an_end() {
+    let (mut sim, acme) = with_tenant();
+    let user = (acme, "ada".to_owned());
+    put_user(&mut sim, acme, Role::Viewer);
+    for session in ["own", "other"] {
+        sign_in(&mut sim, acme, session, None).unwrap();
+    }
+    let (factor, keep) =
+        (SecondFactor { secret: sealed(3), used_step: 0 }, Some(TokenDigest::of("own")));
+    sim.propose(1, AccessCommand::ReplaceSecondFactor { user: user.clone(), factor, keep }.into())
+        .unwrap();
+    assert!(sim.machine.tokens().iter().map(|row| row.digest).eq(keep));
+
+    let guess = |sim: &mut Sim, count| {
+        for turn in 0..count {
+            let wrong = AccessCommand::CountWrongCode(user.clone());
+            sim.propose(1 + u64::from(turn % 2), wrong.into()).unwrap();
+        }
+    };
+    for (step, session) in [(1, "a"), (2, "b")] {
+        guess(&mut sim, WRONG_CODES_MAX - 1);
+        sign_in(&mut sim, acme, session, Some(step)).unwrap();
+    }
+    guess(&mut sim, WRONG_CODES_MAX);
+    assert_eq!(
+        sign_in(&mut sim, acme, "c", Some(3)),
+        Err(AccessRejection::UserMustNotBeLocked.into())
+    );
+    let password =
+        AccessCommand::SetPassword { user: user.clone(), password: sealed(1), keep: None };
+    sim.propose(1, password.into()).unwrap();
+    sign_in(&mut sim, acme, "c", Some(3)).unwrap();
+}
+
+// Goal: a webhook's header is among the secrets, stays when the webhook is put again, and never follows it to another host.
+#[test]
+fn a_header_stays_with_its_host() {
+    let mut sim = Sim::center();
+    let spec = |url: &str| WebhookSpec {
+        tenant: TENANT,
+        name: name("crm"),
+        url: url.to_owned(),
+        kinds: [].into(),
+        rights: [].into(),
+        secret: NewSecret::IfNew(sealed(1)),
+        from: None,
+    };
+    let header = SealedHeader { name: "authorization".to_owned(), value: sealed(9) };
+    for (command, has_header) in [
+        (
+            AccessCommand::PutWebhookWithHeader(spec("https://a.example/1"), Some(header.clone())),
+            true,
+        ),
+        (AccessCommand::PutWebhook(spec("https://a.example/2")), true),
+        (AccessCommand::PutWebhook(spec("https://b.example/2")), false),
+        (AccessCommand::PutWebhookWithHeader(spec("https://a.example/1"), Some(header)), true),
+        (AccessCommand::RemoveWebhook { tenant: TENANT, name: name("crm") }, false),
+    ] {
+        sim.propose(1, command.clone().into()).unwrap();
+        let is_kept = sim.machine.secrets().iter().any(|(_, secret)| *secret == sealed(9));
+        assert_eq!(is_kept, has_header, "{command:?}");
+    }
+}
+
+// Goal: a chat that is repeated at a node of another site gets the first reply, and another chat under its key does not.
+#[test]
+fn a_repeat_at_another_site_is_known() {
+    let mut sim = Sim::center();
+    let called = sim.machine.queue().numbers().iter().next().unwrap().number.clone();
+    let sites: Vec<_> = sim.machine.queue().sites().iter().map(|row| row.name.clone()).collect();
+    let mut add = |node: u64, from: &str| {
+        let (caller, ingress) = (CallerNumber::new(from), sites[usize::from(node > 1)].clone());
+        let enqueue = Enqueue { called: called.clone(), caller, ingress, waited: Millis(0) };
+        let chat = Command::Queue(QueueCommand::EnqueueWritten {
+            enqueue,
+            channel: Channel::Chat.written().unwrap(),
+        });
+        let mut envelope = sim.envelope(node, by(ada(TenantId::CLUSTER), chat));
+        envelope.idempotency = Some("key".to_owned());
+        sim.apply(vec![envelope]).remove(0)
+    };
+    let first = add(1, "jo");
+    assert!(first.is_ok(), "{first:?}");
+    assert_eq!(add(2, "jo"), first);
+    assert_eq!(add(2, "kim"), Err(Rejection::IdempotencyKeyMustFit));
+}
+
+// Goal: a tenant's plan outlives any number of other tenants' changes, and none of its own.
+#[test]
+fn a_plan_depends_on_its_own_tenant() {
+    let (mut sim, acme) = with_tenant();
+    let put = |tenant, queue: &str| QueueCommand::PutQueue {
+        tenant,
+        queue: QueueSpec::named(name(queue)),
+    };
+    let plan = |tenant, base, queue: &str| {
+        Command::ApplyConfiguration(Box::new(ApplyConfiguration {
+            tenant,
+            base,
+            request: 7,
+            changes: vec![put(tenant, queue)],
+            before: None,
+            after: None,
+            author: String::new(),
+            comment: String::new(),
+            summary: String::new(),
+            restores: None,
+        }))
+    };
+    sim.queue(put(acme, "first")).unwrap();
+    let base = sim.machine.configuration_version();
+    for turn in 0..CONFIGURATION_VERSIONS_KEPT + 5 {
+        let current = sim.machine.configuration_version();
+        sim.propose(1, plan(TENANT, current, &format!("other{turn}"))).unwrap();
+    }
+    sim.propose(1, plan(acme, base, "second")).unwrap();
+    for (tenant, base) in [(acme, base), (TENANT, base), (acme, u64::MAX)] {
+        let refused = sim.propose(1, plan(tenant, base, "third"));
+        assert!(
+            matches!(refused, Err(Rejection::ConfigurationMustBeCurrent { .. })),
+            "{refused:?}"
+        );
+    }
 }

@@ -113,7 +113,7 @@ pub enum Rejection {
     #[error("tenant {0} still has {2} ({1}); remove them first")]
     TenantMustOwnNothing(Name, u32, String),
     #[error(
-        "tenant {0} has reached its quota of {1} ({2}); `tandem tenant set {0} --{1} N` raises it"
+        "tenant {0} has reached its quota of {1} ({2}); the cluster's administrator raises it with `tandem tenant set {0} --{1} N`"
     )]
     QuotaMustHaveRoom(Name, String, u32),
     /// A list exists while it has callers, so an empty one is probably a spelling mistake.

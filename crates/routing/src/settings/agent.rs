@@ -15,8 +15,8 @@ use crate::{
         TIER_LEVEL_MAX, TIER_POSITION_MAX,
     },
     versions::{
-        ENCRYPTION_SINCE, EXTRAS_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, RECORDING_SINCE,
-        TELEPHONY_SINCE,
+        ENCRYPTION_SINCE, EXTRAS_SINCE, IDENTITIES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
+        RECORDING_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -105,6 +105,9 @@ settings! { AGENT:
     /// The number that the agent's calls show, such as their direct one. It must be one of the tenant's.
     SHOWN_NUMBER = Setting::new("shown_number", Name(None))
         .unset_means("that of the call's queue").option("shown-number").since(NUMBER_PLANS_SINCE);
+    /// The name by which the identity provider knows the agent, as `amy.jones@example.net`. Letter case does not count.
+    SIGN_ON_NAME = Setting::new("sign_on_name", Text(255))
+        .unset_means("the agent's name").option("sign-on-name").since(IDENTITIES_SINCE);
 }
 
 settings! { TIER_FIELDS:

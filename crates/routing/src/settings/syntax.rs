@@ -5,7 +5,7 @@ use tandem_flow::speech::Language;
 use crate::{
     limits::{DIGITS_MAX, URL_LEN_MAX},
     name::Name,
-    trunk::{Host, Network},
+    trunk::{Fingerprint, Host, Network},
 };
 
 /// How a text must be written.
@@ -28,6 +28,8 @@ pub enum Syntax {
     Url,
     /// The ISO 3166 code of a country. Whether it has a number plan is checked before the log.
     Region,
+    /// The SHA-256 of a certificate.
+    Fingerprint,
 }
 
 impl Syntax {
@@ -44,6 +46,7 @@ impl Syntax {
             Self::Language => "language",
             Self::Url => "URL",
             Self::Region => "region",
+            Self::Fingerprint => "fingerprint",
         }
     }
 
@@ -61,6 +64,9 @@ impl Syntax {
             Self::Prompt => "a prompt's name, as \"welcome\"",
             Self::Language => Language::WANTED,
             Self::Region => "the ISO code of a country in capitals, as \"DE\"",
+            Self::Fingerprint => {
+                "64 hexadecimal digits, with or without colons, as `openssl x509 -noout -fingerprint -sha256` prints them behind its ="
+            }
             Self::Url => {
                 "an HTTPS address without a password, as \"https://crm.example.net/caller\""
             }
@@ -79,6 +85,7 @@ impl Syntax {
             }
             Self::Host => Host::parse(text).is_some(),
             Self::Network => Network::parse(text).is_some(),
+            Self::Fingerprint => Fingerprint::parse(text).is_some(),
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),
             Self::Region => text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_uppercase()),

@@ -11,8 +11,8 @@ use crate::{
     limits::{SITES_MAX, TRUNK_CHECK_MS_MIN, TRUNK_HOSTS_MAX, TRUNK_NETWORKS_MAX},
     trunk::{DialledIn, Encryption, Identity, NumberFormat, ReturnsBy, ShownIn, Transport},
     versions::{
-        ENCRYPTION_SINCE, NUMBER_PLANS_SINCE, PASS_PRIVATE_SINCE, TELEPHONY_SINCE as SINCE,
-        TRUNK_IDENTITY_SINCE,
+        ENCRYPTION_SINCE, NUMBER_PLANS_SINCE, PASS_PRIVATE_SINCE, PINNED_CERTIFICATES_SINCE,
+        TELEPHONY_SINCE as SINCE, TRUNK_IDENTITY_SINCE,
     },
 };
 
@@ -41,6 +41,14 @@ settings! { TRUNK:
     /// The name that the carrier's TLS certificate must have.
     CERTIFICATE_NAME = Setting::new("certificate_name", Written(Syntax::Host))
         .unset_means("a host or the domain").option("certificate-name").since(ENCRYPTION_SINCE);
+    /// The SHA-256 fingerprints of the carrier's certificates. Only these are then accepted, whatever their authority,
+    /// names and dates. List the next one before the carrier renews.
+    CERTIFICATE_FINGERPRINTS = Setting::new(
+        "certificate_fingerprints", List(&Written(Syntax::Fingerprint), Order::Unique, 2 * TRUNK_HOSTS_MAX),
+    ).option("certificate-fingerprint").since(PINNED_CERTIFICATES_SINCE);
+    /// Shows no certificate when the carrier asks for one. It is for carriers that check one only if it is shown.
+    WITHHOLD_CERTIFICATE = Setting::new("withhold_certificate", Flag)
+        .option("withhold-certificate").since(PINNED_CERTIFICATES_SINCE);
     /// Takes the carrier's calls only over TLS, and only if it shows its certificate when it connects. A carrier that asks
     /// for the node's certificate gets it without this setting.
     MUTUAL_TLS = Setting::new("mutual_tls", Flag).option("mutual-tls").since(ENCRYPTION_SINCE);
@@ -126,11 +134,14 @@ pub fn check(values: &Values) -> Result<(), String> {
         if is(&ENCRYPTION, Encryption::Always.word()) {
             return Err("encryption always needs transport tls, which carries the keys".to_owned());
         }
-        if let Some(setting) = [&MUTUAL_TLS, &CERTIFICATE_NAME].into_iter().find(|it| has(it)) {
+        let of_tls =
+            [&MUTUAL_TLS, &CERTIFICATE_NAME, &CERTIFICATE_FINGERPRINTS, &WITHHOLD_CERTIFICATE];
+        if let Some(setting) = of_tls.into_iter().find(|setting| has(setting)) {
             return Err(format!("{} needs transport tls", setting.key));
         }
     }
-    if has(&MUTUAL_TLS) && !has(&HOSTS) && !has(&DOMAIN) && !has(&CERTIFICATE_NAME) {
+    let naming = [&HOSTS, &DOMAIN, &CERTIFICATE_NAME, &CERTIFICATE_FINGERPRINTS];
+    if has(&MUTUAL_TLS) && !naming.into_iter().any(has) {
         return Err(
             "mutual_tls needs the name in the carrier's certificate; give certificate_name"
                 .to_owned(),

@@ -178,6 +178,10 @@ pub enum TableTag {
     RunningEmergency = 109,
     ConsultedEmergency = 110,
     RegisteredCaller = 111,
+    Hire = 112,
+    FormerTenant = 113,
+    WrongCodes = 114,
+    WebhookHeader = 115,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

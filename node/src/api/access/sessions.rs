@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use tandem_cluster::{
-    access::{AccessCommand, Proof, SecondFactor, SecretKind, TokenDigest, User, UserKey},
+    access::{
+        AccessCommand, AccessRejection, Proof, SecondFactor, SecretKind, TokenDigest, User, UserKey,
+    },
     ids::TenantId,
 };
 use tandem_proto::api::v1 as api;
+use tandem_routing::versions::IDENTITIES_SINCE;
 use tonic::{Request, Response, Status};
 
 use super::{show_grant, tenant_text, users::user_name};
@@ -17,7 +20,7 @@ use crate::{
         passwords::{Attempt, code_key, step_of_code},
         rules::RULES,
     },
-    api::Api,
+    api::{Api, change::refusal, reason::too_often},
     rpc::sessions_server::Sessions,
 };
 
@@ -53,6 +56,10 @@ impl Sessions for Api {
         else {
             return Err(wrong(attempt));
         };
+        if self.core()?.view(|replica, _| replica.0.is_locked(&key_of(user))) {
+            attempt.fail();
+            return Err(refusal(&AccessRejection::UserMustNotBeLocked.into()));
+        }
         let code_step = match &user.second_factor {
             None => None,
             Some(_) if asked.code.is_empty() => {
@@ -64,7 +71,15 @@ impl Sessions for Api {
                     &factor.secret,
                 )?;
                 let Some(step) = step_of_code(key, &asked.code, self.core()?.utc()) else {
-                    return Err(wrong(attempt));
+                    let wrong = wrong(attempt);
+                    if self.knows_identities()? {
+                        self.propose(
+                            AccessCommand::CountWrongCode(key_of(user)).into(),
+                            String::new(),
+                        )
+                        .await?;
+                    }
+                    return Err(wrong);
                 };
                 Some(step)
             }
@@ -96,7 +111,7 @@ impl Sessions for Api {
         &self,
         request: Request<api::FinishSignOnRequest>,
     ) -> Answer<api::SignInReply> {
-        self.finish_signing_on(request.get_ref()).await
+        Box::pin(self.finish_signing_on(request.get_ref())).await
     }
 
     async fn who_am_i(&self, _: Request<api::WhoAmIRequest>) -> Answer<api::Identity> {
@@ -136,8 +151,14 @@ impl Sessions for Api {
         let used_step = step_of_code(key, &asked.code, self.core()?.utc()).ok_or_else(|| {
             Status::invalid_argument("the code does not fit the key, so nothing was changed; check the app's key and the phone's clock")
         })?;
-        let factor = Some(SecondFactor { secret, used_step });
-        self.change_user(AccessCommand::SetSecondFactor { user, factor }, String::new()).await
+        let (factor, keep) =
+            (SecondFactor { secret, used_step }, self.caller.token.map(|(session, _)| session));
+        let command = if self.knows_identities()? {
+            AccessCommand::ReplaceSecondFactor { user, factor, keep }
+        } else {
+            AccessCommand::SetSecondFactor { user, factor: Some(factor) }
+        };
+        self.change_user(command, String::new()).await
     }
 }
 
@@ -146,12 +167,20 @@ fn key_of(user: &User) -> UserKey {
 }
 
 impl Api {
+    /// False during an upgrade.
+    fn knows_identities(&self) -> Result<bool, Status> {
+        Ok(self.core()?.view(|replica, _| replica.0.header().machine_version >= IDENTITIES_SINCE))
+    }
+
     pub(super) fn begin_attempt(&self, user: Option<&str>) -> Result<Attempt<'_>, Status> {
         self.attempts.begin(self.source, user).map_err(|wait| {
             let seconds = (wait + Duration::from_secs(1)).as_secs();
-            self.deny(
-                Refused::TooOften,
-                format!("there have been too many wrong sign-ins; try again in {seconds} s"),
+            too_often(
+                self.deny(
+                    Refused::TooOften,
+                    format!("there have been too many wrong sign-ins; try again in {seconds} s"),
+                ),
+                wait,
             )
         })
     }

@@ -9,18 +9,22 @@ use tandem_cluster::{
     seal::{self, Sealed},
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::time::UtcMillis;
+use tandem_routing::{
+    name::Name,
+    settings::{Kind, Value, agent},
+    time::UtcMillis,
+};
 use tonic::{Code, Request, Response, Status};
 
 use super::{show_grant, tenant_text};
 use crate::{
-    access::{
-        Caller, new_token,
-        notes::Refused,
-        provider::{Claims, Ticket},
-        random_text,
+    access::{Caller, id_token::Claims, new_token, notes::Refused, provider::Ticket, random_text},
+    api::{
+        Api,
+        gate::Gate,
+        paging::{Cursor, Look},
+        read::View,
     },
-    api::{Api, gate::Gate},
     entropy::random_bytes,
     rpc::sign_on_server::SignOn,
 };
@@ -60,7 +64,7 @@ impl SignOn for Api {
                 as_of: None,
                 provider,
                 has_client_secret,
-                redirect_urls: redirects(machine),
+                redirect_urls: redirects(self, machine),
             }
         };
         let (as_of, shown) = self.read(request.get_ref().consistency, show).await?;
@@ -123,9 +127,13 @@ fn secret_context() -> Vec<u8> {
     SecretKind::Provider.context(TenantId::CLUSTER, "")
 }
 
-fn redirects(machine: &Machine) -> Vec<String> {
+fn redirects(gate: &Gate, machine: &Machine) -> Vec<String> {
+    let origins = machine
+        .web_addresses()
+        .map(|row| row.url.clone())
+        .chain(gate.membership.config().web.shared_origin());
     let urls: std::collections::BTreeSet<_> =
-        machine.web_addresses().map(|row| format!("{}{CALLBACK_PATH}", row.url)).collect();
+        origins.map(|origin| format!("{origin}{CALLBACK_PATH}")).collect();
     urls.into_iter().collect()
 }
 
@@ -165,7 +173,7 @@ impl Api {
         idempotency_key: String,
     ) -> Answer<api::SignOnChangedReply> {
         self.propose(AccessCommand::SetProvider(provider).into(), idempotency_key).await?;
-        let redirect_urls = self.core()?.view(|replica, _| redirects(&replica.0));
+        let redirect_urls = self.core()?.view(|replica, _| redirects(self, &replica.0));
         Ok(Response::new(api::SignOnChangedReply { redirect_urls }))
     }
 
@@ -177,7 +185,7 @@ impl Api {
 
     pub(super) async fn begin_signing_on(
         &self,
-        api::BeginSignOnRequest { web_url, for_console }: &api::BeginSignOnRequest,
+        api::BeginSignOnRequest { web_url, for_console, asks_again }: &api::BeginSignOnRequest,
     ) -> Result<api::BeginSignOnReply, Status> {
         let mut attempt = self.begin_attempt(None)?;
         let (provider, core) = (self.provider().await?, self.core()?);
@@ -194,8 +202,12 @@ impl Api {
             })
             .map(|row| row.url.clone())
         });
+        let origin = match self.membership.config().web.shared_origin() {
+            Some(shared) if shared == web_url.trim_end_matches('/') => Some(shared),
+            _ => origin,
+        };
         let origin = origin.ok_or_else(|| {
-            Status::failed_precondition("the browser has no node to return to: it must be the [web] url of one, and that needs [web] listen")
+            Status::failed_precondition("the browser has no node to return to: it must be the [web] url or shared_url of one, and that needs [web] listen")
         })?;
         let expires = UtcMillis(core.utc().0 + SIGN_ON_WITHIN_MS);
         let ticket = Ticket {
@@ -204,6 +216,7 @@ impl Api {
             nonce: random_text(),
             redirect: format!("{origin}{CALLBACK_PATH}"),
             expires,
+            asked_again: asks_again.then(|| core.utc()),
         };
         // While the provider does not answer, each beginning makes this node ask it again.
         let url = attempt
@@ -261,19 +274,77 @@ impl Api {
         };
         let name = plain(claims.values(&provider.name_claim).first().unwrap_or(&claims.subject));
         let holder = |tenant| Author::signed_on(tenant, &name, &plain(&claims.subject));
-        let grant = grant_of(&provider, &claims).map_err(|why| {
+        let deny = |why: String| {
             let caller = Caller { author: holder(TenantId::CLUSTER), ..Caller::nobody() };
             Self { caller, ..self.clone() }.deny(Refused::NoRole, why)
-        })?;
+        };
+        let mut grant = grant_of(&provider, &claims).map_err(deny)?;
+        if grant.role == Role::Agent && grant.agent.is_none() {
+            let (claim, value) =
+                (&provider.name_claim, claims.values(&provider.name_claim).into_iter().next());
+            let value = value.ok_or_else(|| {
+                deny(format!("the claim {claim} is missing, so you have no agent; an administrator chooses another with --name-claim"))
+            })?;
+            let agents = self.agents_known_as(grant.tenant, &value).await?;
+            grant.agent = Some(the_only(&agents, &name).map_err(deny)?);
+        }
         let ((token, digest), expires) = (new_token(), UtcMillis(now.0 + SESSION_MS));
         let session = Token { digest, holder: holder(grant.tenant), grant, expires };
         self.open_session(Caller::holder_of(&session), AccessCommand::PutToken(session), token)
             .await
     }
+
+    /// The agents who go by this name at the provider. Those who have it as their setting count before a namesake.
+    async fn agents_known_as(&self, tenant: TenantId, known_as: &str) -> Result<Vec<Name>, Status> {
+        let tenant = if tenant == TenantId::CLUSTER { TenantId::DEFAULT } else { tenant };
+        let (mut cursor, mut found, lower) = (Cursor::Begin, Vec::new(), known_as.to_lowercase());
+        let find = |View { machine, .. }: View<'_>, look: &Look| {
+            let state = machine.queue();
+            let is_done = cursor.each(look, state.agents(), |row| {
+                let setting = state
+                    .extra(Kind::Agent, row.tenant, &row.name, &agent::SIGN_ON_NAME)
+                    .and_then(Value::as_text);
+                let own = setting.unwrap_or(row.name.as_str());
+                if row.tenant == tenant && own.trim().to_lowercase() == lower {
+                    // Older releases allowed names that differ only by letter case.
+                    let rank = if setting.is_some() { 0 } else { 1 + u8::from(own != known_as) };
+                    found.push((rank, row.name.clone()));
+                }
+            });
+            Ok(is_done.then_some(()))
+        };
+        self.survey("", 0, find).await?;
+        let best = found.iter().map(|(rank, _)| *rank).min();
+        Ok(found
+            .into_iter()
+            .filter(|(rank, _)| Some(*rank) == best)
+            .map(|(_, name)| name)
+            .collect())
+    }
+}
+
+fn the_only(agents: &[Name], known_as: &str) -> Result<Name, String> {
+    match agents {
+        [agent] => Ok(agent.clone()),
+        [] => Err(format!(
+            "no agent is known as {known_as:?}; an administrator gives yours that name with `tandem agent set AGENT --sign-on-name`"
+        )),
+        [one, other, ..] => Err(format!(
+            "the agents {one} and {other} are both known as {known_as:?}; an administrator changes the --sign-on-name of one"
+        )),
+    }
 }
 
 /// What the first rule gives that applies to a person, or why none does.
 fn grant_of(provider: &Provider, claims: &Claims) -> Result<Grant, String> {
+    if let Some(claim) = [&provider.role_claim, &provider.name_claim]
+        .into_iter()
+        .find(|claim| claims.is_unverified(claim))
+    {
+        return Err(format!(
+            "the provider says that your {claim} is not verified; verify it there, and sign on again"
+        ));
+    }
     let (claim, values) = (&provider.role_claim, claims.values(&provider.role_claim));
     let Some(rule) = provider.rules.iter().find(|rule| values.contains(&rule.value)) else {
         return Err(if claims.is_left_out(claim) {
@@ -291,12 +362,5 @@ fn grant_of(provider: &Provider, claims: &Claims) -> Result<Grant, String> {
             )
         });
     };
-    let mut grant = rule.grant.clone();
-    if grant.role == Role::Agent && grant.agent.is_none() {
-        let agent = claims.values(&provider.name_claim).first().and_then(|name| name.parse().ok());
-        grant.agent = Some(agent.ok_or_else(|| {
-            format!("the claim {} is missing or cannot be an agent's name; an administrator chooses another with --name-claim", provider.name_claim)
-        })?);
-    }
-    Ok(grant)
+    Ok(rule.grant.clone())
 }

@@ -1,7 +1,8 @@
 //! `Users`: people who sign in with a password.
 
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use tandem_cluster::{
-    access::{AccessCommand, Role, SecretKind, User, UserKey},
+    access::{AccessCommand, Proof, Role, SecretKind, Token, TokenDigest, User, UserKey},
     ids::TenantId,
     seal::Sealed,
 };
@@ -58,6 +59,7 @@ impl Users for Api {
                     grant: show_grant(&row.grant),
                     has_password: row.password.is_some(),
                     has_second_factor: row.second_factor.is_some(),
+                    is_locked: machine.is_locked(&(row.grant.tenant, row.name.clone())),
                     sessions: machine
                         .tokens_of(&row.author())
                         .map(|session| u32::from(now < session.expires))
@@ -72,6 +74,40 @@ impl Users for Api {
         Ok(Response::new(api::ListUsersReply {
             as_of: Some(as_of),
             users: found.rows,
+            next_page_token,
+        }))
+    }
+
+    async fn list_sessions(
+        &self,
+        request: Request<api::ListUsersRequest>,
+    ) -> Result<Response<api::ListSessionsReply>, Status> {
+        let asked = request.into_inner();
+        let tenant = self.tenant_or_cluster(&asked.tenant).await?;
+        let read =
+            |token: &str| URL_SAFE_NO_PAD.decode(token).ok()?.try_into().ok().map(TokenDigest);
+        let mut found = Gathering::new(Page::asked(asked.page_size, &asked.page_token, read)?);
+        let now = self.core()?.utc();
+        let gather = |View { machine, .. }: View<'_>, look: &Look| {
+            let show = |row: &Token| {
+                let is_asked = tenant == TenantId::CLUSTER || row.holder.tenant == tenant;
+                (is_asked && row.is_session() && now < row.expires).then(|| api::OpenSession {
+                    name: row.holder.name.clone(),
+                    tenant: tenant_text(machine, row.holder.tenant),
+                    grant: show_grant(&row.grant),
+                    way: if row.holder.proof == Proof::SignOn { "sign-on" } else { "password" }
+                        .to_owned(),
+                    expires_utc_ms: row.expires.0,
+                })
+            };
+            Ok(found.go_on(look, machine.tokens(), show))
+        };
+        let (as_of, found) = self.survey("", asked.consistency, gather).await?;
+        let next_page_token =
+            found.next.map(|digest| URL_SAFE_NO_PAD.encode(digest.0)).unwrap_or_default();
+        Ok(Response::new(api::ListSessionsReply {
+            as_of: Some(as_of),
+            sessions: found.rows,
             next_page_token,
         }))
     }

@@ -26,13 +26,14 @@ use crate::{
 const LOOK_WITHIN: Duration = Duration::from_secs(3);
 
 impl Api {
-    /// The forms in which a caller may be stored: carriers differ, and `[sip] country` may have been set since.
+    /// The forms in which a caller may be stored: carriers differ, and `[sip] country` may have been set since. The first is
+    /// as it was asked for.
     pub(in crate::api) async fn spellings_of(
         &self,
         tenant: &str,
         caller: &str,
     ) -> Result<Vec<CallerNumber>, Status> {
-        let mut all = BTreeSet::from([caller.trim().to_owned()]);
+        let mut all = BTreeSet::new();
         let reader = self.reader(tenant).await?;
         if let Ok(read) = reader.read(caller) {
             all.extend(
@@ -42,10 +43,12 @@ impl Api {
             );
             all.insert(read.number.expose().to_owned());
         }
-        let fitting = all
-            .iter()
+        all.remove(caller.trim());
+        let fitting = [caller.trim()]
+            .into_iter()
+            .chain(all.iter().map(String::as_str))
             .filter(|text| text.len() <= NUMBER_LEN_MAX)
-            .map(|text| CallerNumber::new(text));
+            .map(CallerNumber::new);
         let all: Vec<_> = fitting.filter(|number| !number.is_withheld()).collect();
         if all.is_empty() {
             return Err(Status::invalid_argument(format!(
@@ -59,12 +62,16 @@ impl Api {
         &self,
         asked: api::EraseCallerRequest,
     ) -> Result<api::EraseCallerReply, Status> {
-        let spellings = self.spellings_of(&asked.tenant, &asked.caller).await?;
+        let mut spellings = self.spellings_of(&asked.tenant, &asked.caller).await?;
         let (mut contacts, mut visits, mut listed) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
-        let (mut live, mut lists) = (BTreeSet::new(), BTreeSet::new());
+        let (mut last_agents, mut reservations) = (Cursor::Begin, Cursor::Begin);
+        // Rows of the state are erased by their keys, so the log must be told how those spell the caller.
+        let (mut live, mut lists, mut in_keys) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let find = |view: View<'_>, look: &Look| {
-            let is_theirs =
-                |tenant, number: &CallerNumber| tenant == view.tenant && spellings.contains(number);
+            let is_theirs = |tenant, number: &CallerNumber| {
+                tenant == view.tenant && number.is_among(&spellings)
+            };
             let seen = contacts.each(look, view.machine.queue().contacts(), |row| {
                 let mut numbers =
                     row.callback.iter().map(|callback| &callback.to).chain([&row.caller]);
@@ -73,6 +80,10 @@ impl Api {
                 live.extend(is_theirs(row.tenant, &row.caller).then_some(row.contact));
             }) && listed.each(look, view.machine.queue().listed(), |row| {
                 lists.extend(is_theirs(row.tenant, &row.caller).then(|| row.list.to_string()));
+            }) && last_agents.each(look, view.machine.queue().last_agents(), |row| {
+                in_keys.extend(is_theirs(row.tenant, &row.caller).then(|| row.caller.clone()));
+            }) && reservations.each(look, view.machine.queue().reservations(), |row| {
+                in_keys.extend(is_theirs(row.tenant, &row.caller).then(|| row.caller.clone()));
             });
             Ok(seen.then(|| (view.tenant, tenant_text(view.machine, view.tenant))))
         };
@@ -83,6 +94,8 @@ impl Api {
                 "nothing was erased, because this caller's {id} is not over; wait for its end, or run `tandem contact end {id}`"
             )));
         }
+        in_keys.retain(|stored| !spellings.contains(stored));
+        spellings.extend(in_keys);
         let had_records = self.has_records(tenant, spellings.clone()).await?;
         self.propose(
             HistoryCommand::EraseCaller { tenant, spellings }.into(),
@@ -108,7 +121,7 @@ impl Api {
             while began.elapsed() < LOOK_WITHIN {
                 unread = scan.run(store, unread, |row, _| {
                     is_found =
-                        row.contact.tenant == tenant && spellings.contains(&row.contact.caller);
+                        row.contact.tenant == tenant && row.contact.caller.is_among(&spellings);
                     if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
                 })?;
                 if is_found || unread.is_none() {

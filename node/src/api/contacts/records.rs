@@ -21,6 +21,8 @@ use tandem_raft_store::{Order, StoreError};
 use tandem_routing::{
     entity::{ContactState, EndReason},
     name::{CallerNumber, Name},
+    time::ClusterTime,
+    versions::INTEGRATIONS_SINCE,
 };
 use tokio::runtime::Handle;
 use tonic::Status;
@@ -30,7 +32,7 @@ use crate::{
     access::notes::Refused,
     api::{
         Api, HISTORY_PAGE_WITHIN,
-        access::{one_of, tenant_text},
+        access::{one_of, tenant_names},
         name_if_any,
         paging::{PAGE_BYTES_MAX, Page},
         read::{View, end_reason},
@@ -151,6 +153,9 @@ struct Wanted {
     direction: Option<&'static str>,
     spellings: Option<Vec<CallerNumber>>,
     numbers: api::CallerNumbers,
+    ended_utc_ms: Range<u64>,
+    /// What has ended before was a former agent's.
+    since: ClusterTime,
 }
 
 fn is_like(wanted: &Name, name: &str) -> bool {
@@ -169,6 +174,8 @@ impl Wanted {
         let placed_by = outgoing.and_then(|about| about.agent.as_ref());
         // An agent who has waited for a colleague is no caller.
         let is_wanted = row.reason != EndReason::Consultation
+            && row.ended >= self.since
+            && self.ended_utc_ms.contains(&record.ended.0)
             && self
                 .queue
                 .as_ref()
@@ -178,7 +185,7 @@ impl Wanted {
                 .as_ref()
                 .is_none_or(|agent| way.has_agent(agent.as_str()) || placed_by == Some(agent))
             && self.direction.is_none_or(|wanted| wanted == direction)
-            && self.spellings.as_ref().is_none_or(|spellings| spellings.contains(&contact.caller));
+            && self.spellings.as_ref().is_none_or(|spellings| contact.caller.is_among(spellings));
         let Some(tenant) = self.tenants.get(&contact.tenant).filter(|_| is_wanted) else {
             return Ok(None);
         };
@@ -239,15 +246,15 @@ impl Api {
                 "this credential is limited to one tenant; leave all_tenants out",
             ));
         }
-        let to_ms = if asked.to_utc_ms == 0 { u64::MAX } else { asked.to_utc_ms };
-        let scan = Scan::new(self, asked.from_utc_ms..to_ms)?;
+        let [to_ms, ended_to_ms] = [asked.to_utc_ms, asked.ended_to_utc_ms]
+            .map(|to_ms| if to_ms == 0 { u64::MAX } else { to_ms });
+        let scan = Scan::new(self, asked.from_utc_ms..to_ms.min(ended_to_ms))?;
         let page =
             Page::asked(asked.page_size, &asked.page_token, |token| scan.lanes.after(token))?;
         let look = |view: View<'_>| {
-            let all =
-                view.machine.queue().tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]);
-            let wanted = all.filter(|id| asked.all_tenants || *id == view.tenant);
-            Ok((view.tenant, wanted.map(|id| (id, tenant_text(view.machine, id))).collect()))
+            let mut tenants = tenant_names(view.machine);
+            tenants.retain(|id, _| asked.all_tenants || *id == view.tenant);
+            Ok((view.tenant, tenants))
         };
         let (as_of, (tenant, tenants)) = self.look(&asked.tenant, asked.consistency, look).await?;
         let wanted = Wanted {
@@ -270,6 +277,8 @@ impl Api {
                 caller => Some(self.spellings_of(&asked.tenant, caller).await?),
             },
             numbers: asked.caller_numbers(),
+            ended_utc_ms: asked.ended_from_utc_ms..ended_to_ms,
+            since: self.own_since()?,
         };
         if wanted.spellings.is_some() || wanted.numbers == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;
@@ -340,10 +349,20 @@ impl Api {
                         codes.join(", ")
                     )))
                 }
-                _ => Ok((view.tenant, ended.is_some_and(|row| view.machine.is_erased(row)))),
+                _ => {
+                    let last_agent = way.talks.last().and_then(|talk| talk.agent.clone());
+                    let has_events = view.machine.header().machine_version >= INTEGRATIONS_SINCE;
+                    Ok((
+                        view.tenant,
+                        ended.is_some_and(|row| view.machine.is_erased(row)),
+                        last_agent,
+                        has_events,
+                    ))
+                }
             }
         };
-        let (_, (tenant, is_erased)) = self.look(&asked.tenant, 0, check).await?;
+        let (_, (tenant, is_erased, last_agent, has_events)) =
+            self.look(&asked.tenant, 0, check).await?;
         let known = outcome_of(&*self.core()?, id).await?.map(|known| (known.code, known.note));
         let (known_code, known_note) = known.unwrap_or_default();
         let code = if asked.code.is_some() { code } else { known_code };
@@ -357,9 +376,12 @@ impl Api {
             None if is_erased => String::new(),
             None => known_note,
         };
-        let command = HistoryCommand::SetOutcome {
-            outcome: Outcome { contact: id, tenant, code, note },
-            ended: ended.map(|row| row.ended),
+        let (outcome, ended) =
+            (Outcome { contact: id, tenant, code, note }, ended.map(|row| row.ended));
+        let command = if has_events {
+            HistoryCommand::GiveOutcome { outcome, ended, agent: agent.or(last_agent) }
+        } else {
+            HistoryCommand::SetOutcome { outcome, ended }
         };
         self.propose(command.into(), asked.idempotency_key).await.map(drop)
     }
@@ -378,6 +400,9 @@ impl Subject {
                 view.machine.way_of(row, view.now),
                 view.machine.outgoing().get(&row.id).map(|row| row.about.clone()),
             ),
+            Self::Ended(row) if row.ended < view.machine.hired_at(view.tenant, agent) => {
+                return false;
+            }
             Self::Ended(row) => {
                 let record = view.machine.record_of(row);
                 (record.way, record.outgoing)

@@ -71,7 +71,7 @@ impl Streams {
         let all: usize = consumers.values().sum();
         let own = consumers.entry(tenant).or_default();
         if all >= CONSUMERS_MAX || limit.is_some() && *own >= CONSUMERS_PER_TENANT_MAX {
-            return Err(Status::resource_exhausted(format!(
+            return Err(super::reason::node_busy(format!(
                 "this node serves {CONSUMERS_MAX} consumers of events, consoles and desks at most, and {CONSUMERS_PER_TENANT_MAX} of one \
                  tenant: ask another node, or end one of them"
             )));
@@ -105,8 +105,9 @@ impl Events for Api {
             None if asked.tenant.is_empty() => Sight::Everything,
             None => Sight::Tenant(asked.tenant.clone()),
         };
-        let wanted = Wanted::read(sight, &asked)?;
+        let mut wanted = Wanted::read(sight, &asked)?;
         self.must_be_there(&asked).await?;
+        wanted.since = self.own_since()?;
         let place = self.streams.place(self.caller.limit())?;
         if asked.caller_numbers() == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;

@@ -25,7 +25,7 @@ use crate::api::{
 };
 
 /// The name of each kind.
-pub(crate) const KINDS: [&str; 51] = [
+pub(crate) const KINDS: [&str; 53] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -77,6 +77,8 @@ pub(crate) const KINDS: [&str; 51] = [
     "promise",
     "emergency-call",
     "emergency-ended",
+    "outcome-given",
+    "contact-erased",
 ];
 
 /// The events of a stored row.
@@ -477,6 +479,13 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             }
         }
         What::Emergency(call) => emergency_event(&call),
+        What::OutcomeGiven { contact, agent, code } => Event {
+            contact: contact.to_string(),
+            agent: or_empty(agent),
+            outcome: or_empty(code),
+            ..event
+        },
+        What::ContactErased { contact } => Event { contact: contact.to_string(), ..event },
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
             Event { name: prompt.map(|it| it.to_string()).unwrap_or_default(), to, ..event }
@@ -582,6 +591,8 @@ fn kind(what: &What) -> &'static str {
         What::LimitReached { .. } => "limit-reached",
         What::Promise { .. } => "promise",
         What::Emergency(call) => emergency_kind(call),
+        What::OutcomeGiven { .. } => "outcome-given",
+        What::ContactErased { .. } => "contact-erased",
     }
 }
 

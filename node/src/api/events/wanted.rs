@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use tandem_cluster::ids::TenantId;
 use tandem_proto::api::v1 as api;
+use tandem_routing::time::ClusterTime;
 use tonic::Status;
 
 use super::{chunk::Prepared, records};
@@ -26,6 +27,8 @@ pub(crate) struct Wanted {
     queue: String,
     agent: String,
     numbers: api::CallerNumbers,
+    /// Earlier events are about a former agent of the consumer's name.
+    pub(super) since: ClusterTime,
 }
 
 /// Refuses a kind of event that does not exist.
@@ -54,7 +57,14 @@ impl Wanted {
         kinds: BTreeSet<String>,
         numbers: api::CallerNumbers,
     ) -> Self {
-        Self { sight, kinds, queue: String::new(), agent: String::new(), numbers }
+        Self {
+            sight,
+            kinds,
+            queue: String::new(),
+            agent: String::new(),
+            numbers,
+            since: ClusterTime(0),
+        }
     }
 
     fn is_in_sight(&self, Prepared { event, tenant, .. }: &Prepared) -> bool {
@@ -91,6 +101,7 @@ impl Wanted {
             .chain(&event.queues)
             .chain(&event.left_queues);
         self.is_in_sight(prepared)
+            && event.cluster_time_ms >= self.since.0
             && (self.kinds.is_empty() || self.kinds.contains(&event.kind))
             && (queue.is_empty() || queues.any(|named| named == queue))
             && (self.agent.is_empty() || self.agents(prepared).contains(&self.agent.as_str()))

@@ -8,7 +8,7 @@ use tandem_cluster::{
     ids::{ContactId, TenantId},
     machine::Machine,
 };
-use tandem_routing::{entity::ContactState, name::Name};
+use tandem_routing::{entity::ContactState, name::Name, time::ClusterTime};
 use tonic::Status;
 
 use crate::{
@@ -66,6 +66,15 @@ impl Api {
             }
         }
         Ok(bound.freeze())
+    }
+
+    /// The time from which the history is the caller's to read. An agent does not inherit that of a namesake.
+    pub(in crate::api) fn own_since(&self) -> Result<ClusterTime, Status> {
+        let agent = self.caller.grant.as_ref().and_then(|grant| grant.agent.as_ref());
+        let Some((tenant, agent)) = self.caller.limit().zip(agent) else {
+            return Ok(ClusterTime(0));
+        };
+        Ok(self.core()?.view(|replica, _| replica.0.hired_at(tenant, agent)))
     }
 
     /// An agent may look at a contact that they are offered, and change one that they have taken.

@@ -25,7 +25,7 @@ use tandem_numbers::Reader;
 use tandem_proto::api::v1::access::Scope;
 use tonic::Status;
 
-use super::{Api, events::Streams, live::Live, webhooks};
+use super::{Api, events::Streams, live::Live, reason::too_often, webhooks};
 use crate::{
     access::{
         Caller, is_token,
@@ -233,22 +233,19 @@ impl Api {
     fn check_rate(&self) -> Result<(), Status> {
         let Some((token, _)) = self.caller.token else { return Ok(()) };
         let now = Instant::now();
-        if self.by_token.take(token.0, now).is_err() {
+        if let Err(wait) = self.by_token.take(token.0, now) {
             let text = format!(
                 "this token makes more than {CALLS_PER_S} calls a second at this node; slow down"
             );
-            return Err(self.deny(Refused::TooOften, text));
+            return Err(too_often(self.deny(Refused::TooOften, text), wait));
         }
-        if self
-            .caller
-            .author
-            .limit()
-            .is_some_and(|tenant| self.by_tenant.take(tenant, now).is_err())
+        if let Some(tenant) = self.caller.author.limit()
+            && let Err(wait) = self.by_tenant.take(tenant, now)
         {
             let text = format!(
                 "this tenant makes more than {TENANT_CALLS_PER_S} calls a second at this node; slow down"
             );
-            return Err(self.deny(Refused::TooOften, text));
+            return Err(too_often(self.deny(Refused::TooOften, text), wait));
         }
         Ok(())
     }

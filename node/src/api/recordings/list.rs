@@ -56,7 +56,7 @@ impl Wanted {
         about.tenant == self.tenant
             && self.utc_ms.contains(&about.began.0)
             && (entry.is_held || !self.only_held)
-            && self.spellings.as_ref().is_none_or(|spellings| spellings.contains(&about.caller))
+            && self.spellings.as_ref().is_none_or(|spellings| about.caller.is_among(spellings))
             && self.agent.as_ref().is_none_or(|wanted| {
                 has(&|scene| matches!(scene, Scene::Agent(Some(agent)) if is_like(wanted, agent)))
             })

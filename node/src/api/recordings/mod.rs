@@ -22,7 +22,8 @@ use tonic::{Request, Response, Status};
 
 use super::{Api, contacts::contact_id, live::Updates, read::View};
 use crate::{
-    cluster::storage::catalog, recordings::render::Stereo, rpc::recordings_server::Recordings,
+    api::reason::limit_reached, cluster::storage::catalog, recordings::render::Stereo,
+    rpc::recordings_server::Recordings,
 };
 
 /// A reader who takes nothing for so long loses their place.
@@ -200,7 +201,7 @@ format!("no node that answers has audio of {id}; `tandem recording show {id}` sa
             )));
         }
         if stretch != Stretch::WHOLE && entry.erased.len() >= STRETCHES_MAX {
-            return Err(Status::resource_exhausted(format!(
+            return Err(limit_reached(format!(
                 "{STRETCHES_MAX} stretches of this recording are erased already; erase all of it"
             )));
         }

@@ -28,7 +28,7 @@ use tonic::Status;
 use self::periods::By;
 use super::{
     Api, HISTORY_PAGE_WITHIN,
-    access::tenant_text,
+    access::tenant_names,
     center::queues::called,
     name_if_any,
     paging::{PAGE_ROWS_MAX, Page},
@@ -119,13 +119,9 @@ impl Api {
                     "reports begin when all nodes are upgraded; until then the last two days can be read",
                 ));
             }
-            let tenants =
-                machine.queue().tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]);
             let naming = match (asked.together, of_tenants) {
                 (true, _) => Naming::Together,
-                (false, true) => {
-                    Naming::ByTenant(tenants.map(|id| (id, tenant_text(machine, id))).collect())
-                }
+                (false, true) => Naming::ByTenant(tenant_names(machine)),
                 (false, false) => Naming::Own,
             };
             let is_of_all = subject == Subject::Site || of_tenants && asked.tenant.is_empty();

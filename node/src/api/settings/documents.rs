@@ -286,15 +286,22 @@ impl Api {
         let began = Instant::now();
         if let Some(meant) = meant.base {
             let consistency = api::Consistency::Linearizable.into();
-            let (_, current) = self.read(consistency, Machine::configuration_version).await?;
-            if meant != current {
+            let (_, holds) = self
+                .read(consistency, |machine| machine.is_unchanged_since(asked.tenant, meant))
+                .await?;
+            if !holds {
                 // It is stale, or a repeat of what was done: the log knows.
                 return self.propose_configuration(apply, &[], idempotency_key, began).await;
             }
         }
         let (_, base, kept, made) = self.make_plan(asked).await?;
         let plan = made.map_err(|no_plan| refused(&no_plan))?;
-        if meant.base.is_none_or(|meant| meant == base) && plan.commands.is_empty() {
+        let core = self.core()?;
+        let holds = |meant| {
+            meant == base
+                || core.view(|replica, _| replica.0.is_unchanged_since(apply.tenant, meant))
+        };
+        if plan.commands.is_empty() && meant.base.is_none_or(holds) {
             return Ok(Response::new(api::ConfigApplied { version: base, changes: 0 }));
         }
         apply.base = meant.base.unwrap_or(base);

@@ -17,27 +17,32 @@ const PAUSES_S: [u64; 6] = [0, 1, 2, 5, 15, 30];
 /// Only webhooks that name the kind get it, because the others count on each event coming once and in its order.
 pub(crate) fn notify_of_emergency(gate: &Gate, core: &Core, call: &EmergencyCall) {
     let event = api::Event { utc_ms: call.began.0, ..emergency_event(call) };
-    let (tenant, rows): (_, Vec<Webhook>) = core.store.read(|replica, _| {
+    let (tenant, rows): (_, Vec<_>) = core.store.read(|replica, _| {
         let wants = |row: &&Webhook| {
             [TenantId::CLUSTER, call.tenant].contains(&row.tenant)
                 && row.kinds.contains(&event.kind)
         };
         (
             replica.0.tenant_name(call.tenant),
-            replica.0.webhooks().iter().filter(wants).cloned().collect(),
+            replica
+                .0
+                .webhooks()
+                .iter()
+                .filter(wants)
+                .map(|row| (row.name.clone(), Endpoint::new(gate, &replica.0, row)))
+                .collect(),
         )
     });
     let events =
         [api::Event { tenant: tenant.map(|name| name.to_string()).unwrap_or_default(), ..event }];
-    for row in rows {
+    for (name, mut endpoint) in rows {
         let message =
             Message::new(format!("msg_emergency_{:x}", call.id), "tandem.emergency", &events);
-        let mut endpoint = Endpoint::new(gate, &row);
         tokio::spawn(async move {
             for pause_s in PAUSES_S {
                 tokio::time::sleep(Duration::from_secs(pause_s)).await;
                 let Err(why) = endpoint.send(&message).await else { return };
-                tracing::error!(webhook = row.name.as_str(), %why, "a webhook has not taken the notice of an emergency call");
+                tracing::error!(webhook = name.as_str(), %why, "a webhook has not taken the notice of an emergency call");
             }
         });
     }

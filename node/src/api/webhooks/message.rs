@@ -6,12 +6,16 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use hmac::{Hmac, KeyInit, Mac};
 use http_body_util::{BodyExt, Limited};
-use hyper::{Request, StatusCode, header};
+use hyper::{
+    HeaderMap, Request, StatusCode,
+    header::{self, HeaderName, HeaderValue},
+};
 use jiff::Timestamp;
 use serde_json::json;
 use sha2::Sha256;
 use tandem_cluster::{
     access::{SecretKind, Webhook},
+    machine::Machine,
     seal::{self, SealError},
 };
 use tandem_proto::api::v1 as api;
@@ -30,6 +34,10 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const BODY_WITHIN: Duration = Duration::from_secs(1);
 
+/// A webhook's secret header, in bytes.
+/// At the limit: refused.
+const HEADER_BYTES_MAX: usize = 8 * 1024;
+
 /// A body, and the id that stays the same when it is sent again.
 #[derive(Debug)]
 pub(super) struct Message {
@@ -37,7 +45,30 @@ pub(super) struct Message {
     body: Bytes,
 }
 
+/// How much a request holds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Size {
+    pub(super) events: usize,
+    pub(super) bytes: usize,
+}
+
 impl Message {
+    /// A message with as many of the events as fit, and at least the first. Its id begins with `prefix`.
+    pub(super) fn of_first(prefix: &str, events: &[api::Event], most: Size) -> (Self, Size) {
+        let mut size = Size { events: 0, bytes: 0 };
+        for event in events.iter().take(most.events) {
+            let bytes = size.bytes + json!(event).to_string().len() + 1;
+            if size.events > 0 && bytes > most.bytes {
+                break;
+            }
+            size = Size { events: size.events + 1, bytes };
+        }
+        let events = &events[..size.events];
+        let [first, last] =
+            [events.first(), events.last()].map(|event| event.map_or(0, |event| event.number));
+        (Self::new(format!("{prefix}_{first}_{last}"), "tandem.events", events), size)
+    }
+
     pub(super) fn new(id: String, kind: &str, events: &[api::Event]) -> Self {
         let happened = events
             .last()
@@ -58,6 +89,8 @@ pub(super) enum NotTaken {
     Failed(#[from] Failure),
     #[error("it answered {0}")]
     Status(StatusCode),
+    #[error("it answered {}, and asks for a pause of {} s", .0, .1.as_secs())]
+    Later(StatusCode, Duration),
     #[error("it answered {0}; redirects are not followed, so give the webhook the new address")]
     Redirect(StatusCode),
     #[error("it answered 410 Gone, so nothing more is sent; `tandem webhook put` starts it again")]
@@ -72,18 +105,24 @@ pub(super) struct Endpoint {
     url: String,
     /// Each key, with the Unix time in seconds until which it signs.
     keys: Result<Vec<(Vec<u8>, u64)>, SealError>,
+    /// The name and the value of its secret header.
+    header: Option<(String, Result<Vec<u8>, SealError>)>,
     connection: Option<Connection>,
 }
 
 impl Endpoint {
-    pub(super) fn new(gate: &Gate, row: &Webhook) -> Self {
+    pub(super) fn new(gate: &Gate, machine: &Machine, row: &Webhook) -> Self {
         let context = SecretKind::Webhook.context(row.tenant, row.name.as_str());
         let old = row.old_secret.iter().map(|(sealed, until)| (sealed, until.0 / 1_000));
         let keys = [(&row.secret, u64::MAX)].into_iter().chain(old);
         let keys = keys
             .map(|(sealed, until_s)| Ok((seal::open(&gate.key, &context, sealed)?, until_s)))
             .collect();
-        Self { client: gate.outbound.clone(), url: row.url.clone(), keys, connection: None }
+        let header = machine.webhook_headers().get(&(row.tenant, row.name.clone())).map(|stored| {
+            let context = SecretKind::WebhookHeader.context(row.tenant, row.name.as_str());
+            (stored.header.name.clone(), seal::open(&gate.key, &context, &stored.header.value))
+        });
+        Self { client: gate.outbound.clone(), url: row.url.clone(), keys, header, connection: None }
     }
 
     /// Sends a message without events, and answers before its caller gives up.
@@ -123,6 +162,11 @@ impl Endpoint {
             status if status.is_success() => {}
             StatusCode::GONE => return Err(NotTaken::Gone),
             status if status.is_redirection() => return Err(NotTaken::Redirect(status)),
+            status @ (StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE)
+                if let Some(pause) = retry_after(response.headers(), Timestamp::now()) =>
+            {
+                return Err(NotTaken::Later(status, pause));
+            }
             status => return Err(NotTaken::Status(status)),
         }
         let rest = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect();
@@ -144,17 +188,89 @@ impl Endpoint {
             .iter()
             .filter(|(_, until_s)| now_s < *until_s);
         let signatures: Vec<_> = keys.map(|(key, _)| signature(key, id, now_s, body)).collect();
-        let request = Request::post(&self.url)
+        let mut request = Request::post(&self.url)
             .header(header::CONTENT_TYPE, "application/json")
             .header("webhook-id", id)
             .header("webhook-timestamp", now_s)
             .header("webhook-signature", signatures.join(" "));
+        if let Some((name, value)) = &self.header {
+            request = request.header(name, value.as_ref().map_err(|error| *error)?.as_slice());
+        }
         Ok(request.body(body.clone()).map_err(Failure::unreachable)?)
     }
+}
+
+/// Seconds, or a date (RFC 9110 section 10.2.3).
+fn retry_after(headers: &HeaderMap, now: Timestamp) -> Option<Duration> {
+    let text = headers.get(header::RETRY_AFTER)?.to_str().ok()?.trim();
+    if let Ok(seconds) = text.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let until = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?;
+    until.duration_since(now).try_into().ok()
+}
+
+/// Reads `Name: value`. The error does not repeat it, because it is a secret.
+pub(super) fn secret_header(line: &str) -> Result<(HeaderName, HeaderValue), String> {
+    if line.len() > HEADER_BYTES_MAX {
+        return Err(format!("the header has more than {HEADER_BYTES_MAX} bytes"));
+    }
+    let read = |(name, value): (&str, &str)| {
+        name.trim().parse::<HeaderName>().ok().zip(value.trim().parse::<HeaderValue>().ok())
+    };
+    let (name, value) = line.split_once(':').and_then(read).filter(|(_, value)| !value.is_empty()).ok_or(
+        "the header must be one line with a name and a value, as \"Authorization: Bearer 3f9a\"",
+    )?;
+    let of_transport = ["host", "connection", "transfer-encoding", "te", "upgrade", "expect"];
+    let text = name.as_str();
+    if of_transport.contains(&text) || text.starts_with("content-") || text.starts_with("webhook-")
+    {
+        return Err(format!(
+            "Tandem decides the header {text} itself; choose another, as Authorization"
+        ));
+    }
+    Ok((name, value))
 }
 
 fn signature(key: &[u8], id: &str, now_s: u64, body: &[u8]) -> String {
     let mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
     let mac = mac.chain_update(format!("{id}.{now_s}.")).chain_update(body);
     format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: both forms of Retry-After are read, and a date in the past asks for nothing.
+    #[test]
+    fn retry_after_has_two_forms() {
+        let now = "2030-01-01T00:00:00Z".parse().unwrap();
+        for (text, seconds) in [
+            ("20", Some(20)),
+            ("Tue, 01 Jan 2030 00:02:00 GMT", Some(120)),
+            ("Mon, 31 Dec 2029 00:00:00 GMT", None),
+            ("soon", None),
+        ] {
+            let headers = HeaderMap::from_iter([(header::RETRY_AFTER, text.parse().unwrap())]);
+            assert_eq!(retry_after(&headers, now), seconds.map(Duration::from_secs), "{text}");
+        }
+    }
+
+    // Goal: a header cannot change the request's framing or signature, or bring a second one along.
+    #[test]
+    fn a_secret_header_is_one_plain_line() {
+        let (name, value) = secret_header("X-Api-Key:  a:b ").unwrap();
+        assert_eq!((name.as_str(), value.as_bytes()), ("x-api-key", &b"a:b"[..]));
+        for line in [
+            "secret",
+            "A:",
+            "A: secret\r\nB: c",
+            "Content-Length: 0",
+            "Webhook-Id: secret",
+            "Host: secret",
+        ] {
+            assert!(!secret_header(line).unwrap_err().contains("secret"), "{line}");
+        }
+    }
 }

@@ -2,6 +2,7 @@
 
 mod emergency;
 mod message;
+mod pace;
 mod sender;
 
 pub(crate) use self::emergency::notify_of_emergency;
@@ -11,8 +12,8 @@ use std::time::Instant;
 use base64::{Engine, engine::general_purpose::STANDARD};
 use tandem_cluster::{
     access::{
-        AccessCommand, AccessRejection, NewSecret, Right, SecretKind, Webhook, WebhookSpec,
-        bounds::host_of,
+        AccessCommand, AccessRejection, NewSecret, Right, SealedHeader, SecretKind, Webhook,
+        WebhookSpec, bounds::host_of,
     },
     command::Reply,
     feed::{At, RowHead, read_feed_key},
@@ -24,7 +25,7 @@ use tandem_raft_store::StoreError;
 use tandem_routing::name::Name;
 use tonic::{Request, Response, Status};
 
-use self::message::Endpoint;
+use self::message::{Endpoint, secret_header};
 pub(super) use self::sender::keep;
 use crate::{
     api::{
@@ -90,10 +91,20 @@ impl Webhooks for Api {
             from: self.beginning(&asked).await?,
             url: asked.url,
         };
-        let secret = match self
-            .propose(AccessCommand::PutWebhook(spec).into(), asked.idempotency_key)
-            .await?
-        {
+        let command = match asked.header.as_deref() {
+            None => AccessCommand::PutWebhook(spec),
+            Some("") => AccessCommand::PutWebhookWithHeader(spec, None),
+            Some(line) => {
+                let (name, value) = secret_header(line).map_err(Status::invalid_argument)?;
+                let context = SecretKind::WebhookHeader.context(tenant, spec.name.as_str());
+                let header = SealedHeader {
+                    name: name.to_string(),
+                    value: self.seal(&context, value.as_bytes())?,
+                };
+                AccessCommand::PutWebhookWithHeader(spec, Some(header))
+            }
+        };
+        let secret = match self.propose(command.into(), asked.idempotency_key).await? {
             Reply::Secret(sealed) => {
                 format!("whsec_{}", STANDARD.encode(self.open(&context, &sealed)?))
             }
@@ -108,11 +119,15 @@ impl Webhooks for Api {
     ) -> Result<Response<api::TestWebhookReply>, Status> {
         let key = self.webhook_key(request.get_ref()).await?;
         let consistency = api::Consistency::Linearizable.into();
-        let (_, row) =
-            self.read(consistency, |machine| machine.webhooks().get(&key).cloned()).await?;
-        let row = row.ok_or_else(|| refusal(&AccessRejection::WebhookMustExist(key.1).into()))?;
+        let (_, endpoint) = self
+            .read(consistency, |machine| {
+                Some(Endpoint::new(self, machine, machine.webhooks().get(&key)?))
+            })
+            .await?;
+        let endpoint =
+            endpoint.ok_or_else(|| refusal(&AccessRejection::WebhookMustExist(key.1).into()))?;
         let began = Instant::now();
-        let failure = Endpoint::new(self, &row).test(self.patience).await.err().unwrap_or_default();
+        let failure = endpoint.test(self.patience).await.err().unwrap_or_default();
         let took_ms = began.elapsed().as_millis().try_into().unwrap_or(u64::MAX);
         Ok(Response::new(api::TestWebhookReply { failure, took_ms }))
     }
@@ -182,9 +197,13 @@ fn shown(core: &Core, tenant: TenantId) -> Result<Vec<api::Webhook>, StoreError>
             .webhooks()
             .iter()
             .filter(|row| tenant == TenantId::CLUSTER || row.tenant == tenant);
-        rows.map(|row| (row.clone(), tenant_text(&replica.0, row.tenant))).collect()
+        let header = |row: &Webhook| {
+            let stored = replica.0.webhook_headers().get(&(row.tenant, row.name.clone()));
+            stored.map(|stored| stored.header.name.clone()).unwrap_or_default()
+        };
+        rows.map(|row| (row.clone(), tenant_text(&replica.0, row.tenant), header(row))).collect()
     });
-    let show = |(row, tenant): (Webhook, String)| {
+    let show = |(row, tenant, header_name): (Webhook, String, String)| {
         let delivery = &row.delivery;
         let state = match (delivery.is_stopped, &delivery.failure) {
             (true, _) => "stopped",
@@ -201,6 +220,7 @@ fn shown(core: &Core, tenant: TenantId) -> Result<Vec<api::Webhook>, StoreError>
             next_index: delivery.next.index,
             next_position: delivery.next.position,
             gaps: delivery.gaps,
+            header_name,
             kinds: row.kinds.into_iter().collect(),
             url: row.url,
         })

@@ -16,6 +16,7 @@ use tandem_routing::{name::Name, table::Row};
 use super::{
     message::{Endpoint, Message, NotTaken},
     numbers_of,
+    pace::{PAUSE_MIN, Pace},
 };
 use crate::{
     api::{
@@ -40,12 +41,6 @@ const REPORT_EVERY: Duration = Duration::from_secs(1);
 const REPORTS_AT_ONCE: usize = 100;
 /// Characters of a failure that the log keeps.
 const FAILURE_CHARACTERS_MAX: usize = 300;
-/// Events in one request to a webhook. That stays below the 100 kB that many servers take.
-/// At the limit: the others follow in the next request.
-const EVENTS_MAX: usize = 100;
-/// The pause after a failure doubles from the first to the last.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 /// The task of one revision of a webhook.
 struct Running {
@@ -87,18 +82,22 @@ fn start_and_stop(gate: &Arc<Gate>, core: &Arc<Core>, running: &All) {
     if !(core.raft.is_leader() && core.lease.is_held()) {
         return running.clear();
     }
-    let (cluster, new): (_, Vec<Webhook>) = core.store.read(|replica, _| {
+    let (cluster, new): (_, Vec<_>) = core.store.read(|replica, _| {
         let rows = replica.0.webhooks();
         running.retain(|key, task| rows.get(key).is_some_and(|row| row.revision == task.revision));
         let new =
             rows.iter().filter(|row| !row.delivery.is_stopped && !running.contains_key(&row.key()));
-        (core.member.cluster.to_string(), new.cloned().collect())
+        (
+            core.member.cluster.to_string(),
+            new.map(|row| (row.clone(), Endpoint::new(gate, &replica.0, row))).collect(),
+        )
     });
-    for row in new {
+    for (row, endpoint) in new {
         let (key, revision) = (row.key(), row.revision);
         let delivery = Arc::new(Mutex::new(row.delivery.clone()));
         let sender = Sender {
-            endpoint: Endpoint::new(gate, &row),
+            endpoint,
+            pace: Pace::default(),
             gate: Arc::clone(gate),
             core: Arc::clone(core),
             delivery: Arc::clone(&delivery),
@@ -134,11 +133,19 @@ fn news(core: &Core, running: &All) -> Vec<DeliveryReport> {
     reports
 }
 
+/// When a webhook is tried again.
+enum Next {
+    After(Duration),
+    /// The receiver wants no more.
+    Never,
+}
+
 struct Sender {
     gate: Arc<Gate>,
     core: Arc<Core>,
     row: Webhook,
     endpoint: Endpoint,
+    pace: Pace,
     delivery: Arc<Mutex<Delivery>>,
     /// How the ids of its messages begin. A replay has other ids, or the receiver would drop it as a repeat.
     id: String,
@@ -148,7 +155,11 @@ impl Sender {
     async fn run(mut self) {
         loop {
             let unread = match self.follow().await {
-                Ok(()) => return,
+                Ok(Next::Never) => return,
+                Ok(Next::After(pause)) => {
+                    tokio::time::sleep(pause).await;
+                    continue;
+                }
                 Err(unread) => unread,
             };
             let store = self.core.store.clone();
@@ -177,8 +188,8 @@ impl Sender {
         }
     }
 
-    /// Ends when the receiver wants no more.
-    async fn follow(&mut self) -> Result<(), Unread> {
+    /// Sends until a request fails. Its events are then read again, because their caller may be erased meanwhile.
+    async fn follow(&mut self) -> Result<Next, Unread> {
         let Webhook { tenant, kinds, .. } = &self.row;
         let sight =
             if *tenant == TenantId::CLUSTER { Sight::Everything } else { Sight::Limited(*tenant) };
@@ -188,30 +199,24 @@ impl Sender {
         let mut follower = Follower::new(&self.gate, Arc::clone(&self.core), begin, wanted);
         loop {
             let batch = follower.next().await?;
-            for events in batch.events.chunks(EVENTS_MAX) {
-                let (Some(first), Some(last)) = (events.first(), events.last()) else { continue };
-                let id = format!("{}_{}_{}", self.id, first.number, last.number);
-                if !self.deliver(&Message::new(id, "tandem.events", events)).await {
-                    return Ok(());
+            let mut rest = &batch.events[..];
+            while let Some(first) = rest.first() {
+                self.delivery.lock().next = At { index: first.index, position: first.position };
+                let (message, size) = Message::of_first(&self.id, rest, self.pace.size());
+                if let Err(why) = self.endpoint.send(&message).await {
+                    self.fail(&why.to_string());
+                    if let NotTaken::Gone = why {
+                        self.delivery.lock().is_stopped = true;
+                        return Ok(Next::Never);
+                    }
+                    return Ok(Next::After(self.pace.fail(size, &why)));
                 }
+                self.pace.succeed();
+                let last = &rest[size.events - 1];
                 self.reach(At { index: last.index, position: last.position + 1 });
+                rest = &rest[size.events..];
             }
             self.reach(At { index: batch.next_index, position: batch.next_position });
-        }
-    }
-
-    /// Tries until the receiver has the message; false if it wants no more.
-    async fn deliver(&mut self, message: &Message) -> bool {
-        let mut pause = PAUSE_MIN;
-        loop {
-            let Err(why) = self.endpoint.send(message).await else { return true };
-            self.fail(&why.to_string());
-            if let NotTaken::Gone = why {
-                self.delivery.lock().is_stopped = true;
-                return false;
-            }
-            tokio::time::sleep(pause).await;
-            pause = PAUSE_MAX.min(pause * 2);
         }
     }
 

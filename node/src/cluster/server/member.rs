@@ -316,10 +316,15 @@ impl Membership {
         let store = opened.handle.clone();
         let network = Network::new(member, self.peers.clone(), stall, transfers.clone(), store);
         let raft_config = Arc::new(raft_config(&timing, elections)?);
-        let raft =
-            Raft::new(member.node.0, raft_config, network.clone(), opened.log, opened.machine)
-                .await
-                .map_err(|error| Exit::Storage(format!("Raft cannot start: {error}")))?;
+        let raft = Box::pin(Raft::new(
+            member.node.0,
+            raft_config,
+            network.clone(),
+            opened.log,
+            opened.machine,
+        ))
+        .await
+        .map_err(|error| Exit::Storage(format!("Raft cannot start: {error}")))?;
         let clock = Arc::new(Clock::default());
         clock.applied(opened.handle.read(|replica, _| replica.0.now()));
         let lease_table = LeaseTable::default();

@@ -6,12 +6,14 @@ use parking_lot::Mutex;
 use tandem_cluster::{
     feed::{FeedRow, feed_key},
     history::{EndedContact, HistoryCommand, erasure::Erasure, outcome::Outcome},
-    ids::{ContactId, Ordinal},
+    ids::{ContactId, Ordinal, TenantId},
+    limits::ERASED_CONTACTS_TOLD_MAX,
     machine::history_key,
     recording::{RecordedDay, RecordingCommand, Stretch},
     visits::EndedVisit,
 };
 use tandem_raft_store::{Order, Row, StoreError};
+use tandem_routing::versions::INTEGRATIONS_SINCE;
 
 use super::{GROUP, Store, catalog, history, read_aside, row_at};
 use crate::{
@@ -89,9 +91,10 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
             erased.lock().insert(row.contact.id);
         }
         erasures.iter().any(|erasure| erasure.clear_contact(&mut row)).then_some(())?;
-        Some((row.contact.id, row.stored(GROUP).value?))
+        Some(((row.contact.tenant, row.contact.id), row.stored(GROUP).value?))
     });
-    let (mut theirs, contacts) = contacts.await?;
+    let (mut found, contacts) = contacts.await?;
+    let mut theirs: BTreeSet<_> = found.iter().map(|(_, id)| *id).collect();
 
     let (erasures, known) = (Arc::clone(&due), theirs.clone());
     let visits = changed(store, by_id(EndedVisit::key), move |_, value| {
@@ -99,10 +102,11 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
         erasures
             .iter()
             .any(|erasure| erasure.clear_visit(&mut row, &known))
-            .then(|| (row.visit.contact, row.stored()))
+            .then(|| ((row.visit.tenant, row.visit.contact), row.stored()))
     });
     let (visitors, visits) = visits.await?;
-    theirs.extend(visitors);
+    theirs.extend(visitors.iter().map(|(_, id)| *id));
+    found.extend(visitors);
     let (erasures, known) = (Arc::clone(&due), theirs.clone());
     let recorded =
         read_aside(store, move |store| catalog::of_callers(store, &erasures, &known)).await?;
@@ -118,6 +122,11 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
     });
     if let Err(error) = audio.await? {
         tracing::warn!(%error, "an erased caller's audio cannot be removed; check [node] recordings_dir and its disk");
+        return Ok(Erasing::IsPutOff);
+    }
+
+    // Nothing marks a contact as told, so this comes behind all that can fail again and again.
+    if !tell_of_contacts(core, &Vec::from_iter(found)).await {
         return Ok(Erasing::IsPutOff);
     }
 
@@ -153,10 +162,14 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
     Ok(Erasing::IsDone)
 }
 
-/// Frees the quota of these recordings, and makes their events. Every node finds the same, so only the first running one
-/// tells. False when the log has not taken them all.
+/// Every node finds the same, so only the first running one tells the log.
+fn is_teller(core: &Core) -> bool {
+    !core.others().into_iter().any(|node| node < core.member.node && core.is_up(node))
+}
+
+/// Frees the quota of these recordings, and makes their events. False when the log has not taken them all.
 async fn tell_the_log(core: &Core, erased: Vec<(ContactId, RecordedDay)>) -> bool {
-    if core.others().into_iter().any(|node| node < core.member.node && core.is_up(node)) {
+    if !is_teller(core) {
         return true;
     }
     for (contact, day) in erased {
@@ -167,6 +180,21 @@ async fn tell_the_log(core: &Core, erased: Vec<(ContactId, RecordedDay)>) -> boo
             frees: Some(day),
         };
         if !matches!(core.propose(erase.into(), REPORT_WITHIN).await, Ok(Ok(_))) {
+            return false;
+        }
+    }
+    true
+}
+
+/// Makes the events of these contacts. False when the log has not taken them all.
+async fn tell_of_contacts(core: &Core, contacts: &[(TenantId, ContactId)]) -> bool {
+    let version = core.store.read(|replica, _| replica.0.header().machine_version);
+    if !is_teller(core) || version < INTEGRATIONS_SINCE {
+        return true;
+    }
+    for some in contacts.chunks(ERASED_CONTACTS_TOLD_MAX) {
+        let tell = HistoryCommand::TellErased { contacts: some.to_vec() };
+        if !matches!(core.propose(tell.into(), REPORT_WITHIN).await, Ok(Ok(_))) {
             return false;
         }
     }

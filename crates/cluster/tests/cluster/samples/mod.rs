@@ -12,6 +12,7 @@ mod conversations;
 mod drills;
 mod encryption;
 mod history;
+mod identities;
 mod kept;
 mod numbers;
 mod outgoing;

@@ -60,6 +60,9 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::LimitReached { .. } => "limit_reached",
         What::Promise { .. } => "promise",
         What::Emergency { .. } => "emergency",
+        // And these in `identities`.
+        What::OutcomeGiven { .. } => "outcome_given",
+        What::ContactErased { .. } => "contact_erased",
     }
 }
 

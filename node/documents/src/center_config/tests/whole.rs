@@ -92,6 +92,7 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::Name(Some(Kind::Flow)) => word(FLOWS),
         Shape::Written(Syntax::Prompt) => word(&["welcome", "number-1", "busy"]),
         Shape::Written(Syntax::Language) => word(&["de", "pt-br"]),
+        Shape::Written(Syntax::Fingerprint) => Just(settings::Value::Text("0a".repeat(32))).boxed(),
         Shape::Written(Syntax::Region) => word(&["DE", "BR"]),
         Shape::Name(None) => word(SKILLS),
         // So few that agents take each other's.
