@@ -38,7 +38,7 @@ x-node: &node
   init: true
   restart: unless-stopped
   stop_grace_period: 30s
-  ulimits: { nofile: 8192, core: 0 }
+  ulimits: { nofile: 65536, core: 0 }
   # Healthy while it takes calls. Nothing waits for that: it takes none before it is a member.
   healthcheck:
     test: [CMD, tandem, probe, "http://127.0.0.1:9470/readyz"]
