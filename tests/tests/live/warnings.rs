@@ -96,7 +96,10 @@ async fn a_plan_says_whom_it_strands() {
         let changed = export();
         fs::write(&file, &before).unwrap();
         json(&lab, &[0], &["config", "apply", path, "--yes"]);
-        assert_eq!(warnings(), "[]", "before {change}");
+        // This center has no trunk, so its phones could not call for help. Nothing else is wrong with it.
+        let said = json(&lab, &[0], &["config", "plan", path])["warnings"].clone();
+        assert_eq!(said.as_array().unwrap().len(), 1, "before {change}: {said}");
+        assert!(said.to_string().contains("no emergency number can be reached"), "{said}");
         fs::write(&file, changed).unwrap();
         assert!(warnings().contains(warning), "{change}: {}", warnings());
     }
