@@ -105,7 +105,7 @@ async function supervisor(sam, call) {
   await sam.sees(MARKUP);
   assert.match(
     await exported(sam),
-    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,'=1\+1 <b>bold<\/b>,incoming,,\r\n/,
+    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,'=1\+1 <b>bold<\/b>,incoming,,(,[\dT:-]+Z){2}\r\n/,
   );
 
   const letters = [];

@@ -218,8 +218,9 @@ async fn sip_connections_leave_files() {
             phones.push(socket.connect(lab.cluster.sip(0)).await.unwrap());
         }
     }
-    let is_full = async || Ok(lab.log(0).contains("connections_max=256"));
-    lab.cluster.until("the node has said how many it takes", is_full).await.unwrap();
+    let is_full = async || Ok(lab.log(0).contains("all SIP connections are in use"));
+    lab.cluster.until("the node has said that it takes no more", is_full).await.unwrap();
+    assert!(lab.log(0).contains("sip=256"), "{}", lab.cluster.tail(0));
     assert_eq!(get(lab.cluster.metrics(0), "/livez").unwrap().0, 200);
     assert!(!lab.log(0).contains("Too many open files"), "{}", lab.cluster.tail(0));
     lab.end();
