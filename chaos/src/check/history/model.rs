@@ -58,20 +58,24 @@ pub trait Model {
 /// the reading before it showed. Two changes may share one entry.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub struct Log {
+    /// A reading has shown all entries up to this one.
     seen: u64,
     least: u64,
 }
 
 impl Log {
     /// Of the indexes that a reading may have seen, the first that fits leaves most room for later readings.
+    ///
+    /// A list that was read across several indexes is whole only up to the first. Of two changes in a later entry it
+    /// can show one, and miss the other on a page that it had read before.
     fn read(self, index: Option<u64>, last_index: Option<u64>) -> Option<Self> {
         let Some(index) = index else { return Some(self) };
-        let seen = index.max(self.least);
-        (seen <= last_index.unwrap_or(index)).then_some(Self { seen, least: seen })
+        let least = index.max(self.least);
+        (least <= last_index.unwrap_or(index)).then_some(Self { seen: self.seen.max(index), least })
     }
 
     fn changed(self) -> Self {
-        Self { least: self.seen.saturating_add(1), ..self }
+        Self { least: self.least.max(self.seen.saturating_add(1)), ..self }
     }
 }
 
@@ -491,6 +495,18 @@ mod tests {
             script.write("a").sees_at("a", 5).write("b").sees_between("b", first, last);
             let rows = script.rows();
             assert_eq!(fitting(&Register::of(&rows), &rows) == rows.len(), fits, "{first} {last}");
+        }
+    }
+
+    // Goal: such a list may show half of its last entry. A reading at one index shows all of it.
+    #[test]
+    fn half_an_entry() {
+        for (first, fits) in [(5, true), (6, false)] {
+            let mut script = Script::register();
+            script.write("a").sees_at("a", 5).write("b").sees_between("b", first, 6);
+            script.write("c").sees_at("c", 6);
+            let rows = script.rows();
+            assert_eq!(fitting(&Register::of(&rows), &rows) == rows.len(), fits, "{first}");
         }
     }
 
