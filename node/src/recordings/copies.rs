@@ -106,17 +106,27 @@ impl Store {
         copies
     }
 
-    /// The pieces of a recording's fullest copy; `None` when no node that answers has one.
+    /// The pieces of a recording's fullest copy that opens; `None` when no node that answers has one.
     pub(crate) async fn pieces(
         &self,
         core: &Core,
         contact: ContactId,
     ) -> Result<Option<Pieces>, Status> {
         let id = Kind::Call.of(contact);
-        let Some(&(node, _)) = self.copies(core, id, INSPECT_WITHIN).await.first() else {
-            return Ok(None);
-        };
-        self.pieces_at(core, node, id).await.map(Some)
+        let mut failure = None;
+        // A third copy is removed once two keepers have theirs, and that may be just after it was counted.
+        for (node, _) in self.copies(core, id, INSPECT_WITHIN).await {
+            let opening = async {
+                let mut pieces = self.pieces_at(core, node, id).await?;
+                let first = pieces.next().await.transpose()?;
+                Ok(stream::iter(first.map(Ok)).chain(pieces).boxed())
+            };
+            match opening.await {
+                Ok(pieces) => return Ok(Some(pieces)),
+                Err(status) => failure = Some(status),
+            }
+        }
+        failure.map_or(Ok(None), Err)
     }
 
     /// Settles a recording that has just ended. `None` when that must be tried again.

@@ -2,7 +2,7 @@
 
 use std::{
     f64::consts::TAU,
-    fs,
+    fs, io,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -154,7 +154,11 @@ pub(super) fn deciphered(center: &Center, file: &Path) -> Vec<u8> {
         (0..32).map(|at| u8::from_str_radix(&digits[2 * at..][..2], 16).unwrap()).collect();
     let (kind, contact) =
         (file.iter().nth_back(2).unwrap().display(), file.file_stem().unwrap().display());
-    let bytes = fs::read(file).unwrap();
+    let bytes = match fs::read(file) {
+        // A third copy goes at any moment.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Vec::new(),
+        bytes => bytes.unwrap(),
+    };
     let key =
         open(&cluster_key, format!("tandem/{kind}/1/{contact}").as_bytes(), &bytes[8..80]).unwrap();
     let piece = |at: usize| {
