@@ -160,6 +160,7 @@ enum Stage {
     },
     Committed {
         led_before: NodeId,
+        asked_ms: u64,
     },
     Evidence {
         led_before: NodeId,
@@ -282,12 +283,15 @@ impl Runner {
             }
             Stage::LastObstacles { until_ms } => match sight.leader {
                 Some(led_before) => {
-                    self.order(RunOrder::Enter(Phase::Fault), Stage::Committed { led_before })
+                    let committed = Stage::Committed { led_before, asked_ms: now_ms };
+                    self.order(RunOrder::Enter(Phase::Fault), committed)
                 }
                 None => Stage::Leader { until_ms },
             },
 
-            Stage::Committed { led_before } => self.await_fault(sight, turn, led_before),
+            Stage::Committed { led_before, asked_ms } => {
+                self.await_fault(sight, turn, led_before, asked_ms)
+            }
             Stage::Evidence { .. } | Stage::Hold { .. }
                 if let Some(why) = self.reason_to_call_off(sight) =>
             {
@@ -344,7 +348,13 @@ impl Runner {
         }
     }
 
-    fn await_fault(&mut self, sight: &Sight<'_>, turn: &Turn, led_before: NodeId) -> Stage {
+    fn await_fault(
+        &mut self,
+        sight: &Sight<'_>,
+        turn: &Turn,
+        led_before: NodeId,
+        asked_ms: u64,
+    ) -> Stage {
         let Some(fault) = &turn.fault else { return self.give_up(turn, "the log has no fault") };
         let [begins_in, ends_in] = [fault.from, fault.until].map(|at| at.since(sight.cluster_time));
         self.orders.push_back(RunOrder::Rest(Millis(begins_in.0 + FAULT_LAG_MS)));
@@ -352,7 +362,9 @@ impl Runner {
             self.note(Minute::Moment("The fault begins".into()));
             self.note(Minute::FaultBegins);
         }
-        Stage::Evidence { led_before, until_ms: sight.now_ms + ends_in.0 }
+        // The node only estimates the cluster's time. An estimate that runs ahead must not shorten the hold.
+        let until_ms = (sight.now_ms + ends_in.0).max(asked_ms + self.step.hold.0);
+        Stage::Evidence { led_before, until_ms }
     }
 
     fn hold(&mut self, evidence: Vec<String>, until_ms: u64) -> Stage {

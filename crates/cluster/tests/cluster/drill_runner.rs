@@ -72,6 +72,15 @@ fn a_fault_waits_for_a_leader() {
     assert_ends(&orders, Verdict::NotStarted);
 }
 
+// Goal: the fault is held as long as was asked, although the node's estimate of the cluster's time runs ahead.
+#[test]
+fn a_clock_that_runs_ahead_does_not_shorten_the_hold() {
+    let orders = run(|sight| sight.cluster_time = sight.cluster_time + Millis(4_000), |_, _| {});
+    let [began_ms, ended_ms] = [Phase::Fault, Phase::Return]
+        .map(|phase| time_of(&orders, &RunOrder::Enter(phase)).unwrap());
+    assert!(ended_ms - began_ms >= Step::usual(Kind::LeaderMove).hold.0, "{orders:?}");
+}
+
 // Goal: a real caller who is lost during the wait for a leader keeps the fault from beginning.
 #[test]
 fn a_drill_is_called_off_while_nobody_leads() {
