@@ -597,6 +597,7 @@ impl Core {
                     self.stop_awaiting_new_socket(leg);
                 }
             }
+            TimerKind::LastPart => self.stop_awaiting_last_part(leg),
             TimerKind::Digit => self.typing_is_over(leg),
         }
     }

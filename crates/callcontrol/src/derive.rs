@@ -41,6 +41,11 @@ pub(crate) fn trunk_branch(key: &ClusterKey, leg: LegId, cseq: u32) -> String {
     format!("z9hG4bK{}", derive(key, leg, Purpose::Branch, &cseq.to_be_bytes()))
 }
 
+/// The whole branch of a further INVITE to a phone. It begins as [`trunk_branch`] does, by which any node knows it.
+pub(crate) fn later_branch(key: &ClusterKey, leg: LegId, cseq: u32, contact_uri: &str) -> String {
+    format!("{}.{}", trunk_branch(key, leg, cseq), other_branch(key, leg, contact_uri))
+}
+
 fn derive(key: &ClusterKey, leg: LegId, purpose: Purpose, more: &[u8]) -> String {
     let (group, ordinal) = (leg.group.0.to_be_bytes(), leg.ordinal.0.to_be_bytes());
     keyed(key, &[b"tandem/leg/1/", purpose.label(), &group, &ordinal, more])

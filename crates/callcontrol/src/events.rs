@@ -248,6 +248,9 @@ impl Core {
         if leg.is_our_refer(client_tx) {
             return self.refer_answered(now, leg, response);
         }
+        if self.invites_again(now, leg, client_tx, response) {
+            return;
+        }
         if inviting == Some(client_tx) {
             return match response {
                 _ if self.dials_again(now, leg, response) => {}

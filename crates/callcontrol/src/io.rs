@@ -463,6 +463,8 @@ pub struct SrtpKeys {
 /// Addresses of a carrier, and what its TLS certificate must say.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TlsPeer {
+    /// The addressee of the requests for it.
+    pub trunk: Name,
     pub networks: Arc<[Network]>,
     /// One of them is enough.
     pub names: Vec<HostName>,
@@ -578,6 +580,8 @@ pub enum MediaEvent {
     },
     /// None are heard, and some come from where this peer was not expected to speak from.
     Refused { from: Endpoint },
+    /// Packets keep coming, and the peer's key opens none of them.
+    Unreadable { from: Endpoint },
     /// None have for a while.
     Stopped,
     /// A key was pressed. Numbers rise within a leg; 0: the relay does not number presses.
@@ -605,6 +609,7 @@ impl std::fmt::Debug for MediaEvent {
         match self {
             Self::Flowing { from } => write!(f, "Flowing({from:?})"),
             Self::Refused { from } => write!(f, "Refused({from})"),
+            Self::Unreadable { from } => write!(f, "Unreadable({from})"),
             Self::Stopped => f.write_str("Stopped"),
             Self::Dtmf { number, .. } => write!(f, "Dtmf({number})"),
             Self::Played { serial, left_ms } => write!(f, "Played({serial}, {left_ms} ms left)"),
@@ -667,6 +672,8 @@ pub enum Note {
     AudioFromElsewhere { leg: LegId, described: Endpoint, from: Endpoint },
     /// A peer is not heard: audio comes from where it should not.
     AudioRefused { leg: LegId, described: Option<Endpoint>, from: Endpoint },
+    /// A peer is not heard: its key opens none of its packets.
+    AudioUnreadable { leg: LegId, from: Endpoint },
     /// An outside number was not called, because of a register.
     Screened { leg: LegId, verdict: Screening },
     /// What an agent asked for by keys or REFER was refused.

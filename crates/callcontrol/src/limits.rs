@@ -286,6 +286,11 @@ const _: () = {
 pub const VISIT_NEWS_MAX: usize = 512;
 /// A digit that follows a collected one within this time belongs to it, although its step has ended.
 pub const DIGITS_APART_MAX: Duration = Duration::from_secs(2);
+/// How long the end of a call waits for the relay to give up the rest of a voicemail.
+/// At the limit: the message ends with the parts that have come.
+pub(crate) const LAST_PART_WITHIN: Duration = Duration::from_secs(1);
+/// The offers that a phone gets for one call over TLS: keys that it may ignore, keys that it must take, and none.
+pub(crate) const OFFERS_MAX: u32 = 3;
 /// Bytes of a recording in one command.
 pub const RECORDED_PER_REPORT_MAX: usize = tandem_cluster::limits::COMMAND_BYTES_MAX / 2;
 /// The last parts of a voicemail that the relay keeps although the log has them, at a site that may serve alone.

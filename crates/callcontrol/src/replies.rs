@@ -159,6 +159,11 @@ impl Core {
         self.hop_by(Flow { transport, local, remote: peer, connection })
     }
 
+    /// The same to a configured trunk.
+    pub(crate) fn hop_to_trunk(&self, line: &crate::trunks::TrunkState, peer: SocketAddr) -> Hop {
+        for_trunk(self.hop(line.transport(), peer, None), Some(&line.trunk.name))
+    }
+
     /// The same for a known flow. Only the first socket of each transport has a public address.
     pub(crate) fn hop_by(&self, flow: Flow) -> Hop {
         let is_first = flow.local == self.settings.udp
@@ -166,6 +171,15 @@ impl Core {
         let at = if is_first { self.settings.public(flow.transport) } else { flow.local };
         let (sent_by_host, sent_by_port) = (Host::from_address(at.ip()), Some(at.port()));
         Hop { sent_by_host, sent_by_port, ..Hop::from_flow(flow) }
+    }
+}
+
+/// Tells the shell whose certificate a connection of this hop must have.
+pub(crate) fn for_trunk(hop: Hop, trunk: Option<&tandem_routing::name::Name>) -> Hop {
+    let trunk = trunk.filter(|_| hop.flow.transport == Transport::Tls);
+    Hop {
+        addressee: trunk.map(|name| tandem_sip::transaction::Addressee(name.as_str().into())),
+        ..hop
     }
 }
 

@@ -169,7 +169,8 @@ impl Core {
         let tag = response.from.tag()?.to_str()?;
         let branch = response.top_via().and_then(|via| via.branch()?.to_str());
         let is_ours = |key| {
-            (cseq.number == INVITE_CSEQ || branch == Some(&trunk_branch(&key, leg, cseq.number)))
+            let is_later = |branch: &str| branch.starts_with(&trunk_branch(&key, leg, cseq.number));
+            (cseq.number == INVITE_CSEQ || branch.is_some_and(is_later))
                 && call_id == self.call_id_with(&key, leg)
                 && tag == token(&key, leg, Purpose::Tag)
         };

@@ -180,6 +180,8 @@ pub enum Command {
     Outgoing(Box<OutgoingCommand>),
     /// A site comes back, with what it has done alone.
     Merge(Box<MergeCommand>),
+    /// A leg's session has these streams beside its audio.
+    LegStreams(LegFact<crate::calls::streams::RefusedStreams>),
 }
 
 impl Command {

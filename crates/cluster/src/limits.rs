@@ -86,6 +86,8 @@ pub const DIALOG_TEXT_LEN_MAX: usize = 2_048;
 /// Routes of a SIP dialog.
 /// At the limit: the caller gets 400.
 pub const ROUTE_SET_MAX: usize = 16;
+/// Streams of a leg beside its audio. A session description has no room for more.
+pub const REFUSED_STREAMS_MAX: usize = 15;
 /// Values of the headers that pass from one message to other legs.
 /// At the limit: History-Info is left out first, then Diversion, then User-to-User.
 pub const PASSED_BYTES_MAX: usize = 1_024;

@@ -37,6 +37,7 @@ use crate::{
         leg::Leg,
         passed::Passed,
         phone::{Pin, Seat},
+        streams::LegStreams,
         trunk::{TrunkLeg, TrunkPassword, TrunkReport},
     },
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
@@ -229,6 +230,7 @@ machine_tables! {
             former_tenants: FormerTenant { alone: Read, erasure: NoCaller, index: Plain, call: None },
             wrong_codes: WrongCodes { alone: Read, erasure: NoCaller, index: Plain, call: None },
             webhook_headers: WebhookHeader { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            leg_streams: LegStreams { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

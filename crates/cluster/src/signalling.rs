@@ -11,8 +11,10 @@ use tandem_routing::{
 
 use crate::{
     calls::{
+        binding::Instance,
         leg::{DialogStage, End, Leg, LegPhase, LegRole},
         passed::PassedHeader,
+        streams::RefusedStreams,
         trunk::TrunkLeg,
     },
     ids::{AgentId, ContactId, PhoneId},
@@ -52,6 +54,10 @@ pub struct SipView {
     pub awaits_rescuers: bool,
     /// The number that must be looked up in its tenant's registers: an outside one before it rings, or a caller's.
     pub to_screen: Option<CallerNumber>,
+    /// What a new owner repeats in its offers. A change of it alone brings no new view.
+    pub refused_streams: Option<Box<RefusedStreams>>,
+    /// For an agent's phones, while they ring: each Contact that is a flow by RFC 5626, with its phone.
+    pub flows: Vec<(String, Instance)>,
 }
 
 /// What an agent learns of a call before they answer it.
@@ -102,6 +108,7 @@ impl Machine {
             return SipView {
                 connected: self.connected(leg).map(Box::new),
                 to_screen: self.caller_to_screen(leg),
+                refused_streams: self.refused_streams_of(leg.id).cloned().map(Box::new),
                 ..view
             };
         }
@@ -109,6 +116,7 @@ impl Machine {
         SipView {
             shown: self.shown(leg, self.now()),
             to_screen: self.number_to_screen(leg),
+            flows: self.agent_on(leg).map(|agent| self.flows_of(agent)).unwrap_or_default(),
             is_forwarded: self.rings_for_flow(leg.contact, leg.id).is_some(),
             caller_is_unanswered: caller.is_some_and(Leg::is_unanswered_caller),
             listener: self.listener_of(leg).map(Box::new),
@@ -119,6 +127,13 @@ impl Machine {
                 && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),
             ..view
         }
+    }
+
+    fn flows_of(&self, agent: AgentId) -> Vec<(String, Instance)> {
+        let rows = self.bindings_of(agent).into_iter();
+        rows.filter_map(|row| Some((row.flow()?.instance, row)))
+            .map(|(instance, row)| (row.target.contact_uri.clone(), instance))
+            .collect()
     }
 
     fn caller_to_screen(&self, leg: &Leg) -> Option<CallerNumber> {

@@ -12,7 +12,8 @@ use tandem_routing::{
         EARLIER_BINDINGS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE,
         INTEGRATIONS_SINCE, LOOPS_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
         PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE,
-        RUNNING_EMERGENCIES_SINCE, SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        RUNNING_EMERGENCIES_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TRUNKS_SINCE,
+        UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -149,6 +150,7 @@ impl Command {
                 | VisitEvent::SecretIsOver => FLOWS_SINCE,
                 VisitEvent::Stored(_) => RECORDING_SINCE,
             },
+            Self::LegStreams(_) => STREAMS_SINCE,
             Self::Announce { .. } => FLOWS_SINCE,
             Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
             Self::Attributed(attributed) => attributed.command.since().max(ACCESS_SINCE),

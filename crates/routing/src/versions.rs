@@ -133,3 +133,8 @@ pub const IDENTITIES_SINCE: u16 = 21;
 pub const INTEGRATIONS_SINCE: u16 = 21;
 /// A trunk can name its carrier's certificate by a fingerprint, and withhold the node's.
 pub const PINNED_CERTIFICATES_SINCE: u16 = 21;
+/// A recording follows the rules of each queue that its caller talks in, and a pause ends with its agent. A supervisor
+/// who has joined keeps the caller.
+pub const RECORDING_RULES_SINCE: u16 = 21;
+/// The log knows the streams that a leg has refused, so that a new owner can repeat them.
+pub const STREAMS_SINCE: u16 = 21;

@@ -142,6 +142,14 @@ fn key_in(window: &[f32]) -> Option<Digit> {
     if is_key { Digit::from_event(*KEYPAD.get(row)?.get(column)?) } else { None }
 }
 
+/// How likely it is that audio has a part of a key's tone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Suspicion {
+    Usual,
+    /// One window with a key's pair is enough.
+    High,
+}
+
 /// Silences the key tones in one direction of a recording, piece after piece.
 #[derive(Debug, Default)]
 pub(crate) struct ToneEraser {
@@ -152,9 +160,16 @@ pub(crate) struct ToneEraser {
 impl ToneEraser {
     /// The edges of a tone share their windows with something else, so this much goes on both sides.
     const MARGIN: usize = 2 * WINDOW;
+    /// So many samples behind a piece decide about its end.
+    pub(crate) const LOOKS_AHEAD: usize = Self::MARGIN + WINDOW;
+
+    /// Also silences what the other has found to reach into the next piece.
+    pub(crate) fn carry_on_from(&mut self, other: &Self) {
+        self.carried = self.carried.max(other.carried);
+    }
 
     /// `audio` is mu-law. It begins with a copy of the piece, and goes on with what has come behind it.
-    pub(crate) fn erase(&mut self, piece: &mut [u8], audio: &[u8]) {
+    pub(crate) fn erase(&mut self, piece: &mut [u8], audio: &[u8], suspicion: Suspicion) {
         let (silence, length) = (Codec::Pcmu.silence(), piece.len());
         let mut until = self.carried;
         piece[..until.min(length)].fill(silence);
@@ -162,14 +177,21 @@ impl ToneEraser {
             let bytes: &[u8; WINDOW] = audio.get(at..)?.first_chunk()?;
             key_in(&bytes.map(|byte| f32::from(Codec::Pcmu.decode(byte))))
         };
-        // A press of 40 ms fills one of every second window, so the others need no look.
-        for at in (0..length + Self::MARGIN).step_by(WINDOW) {
+        // A gateway cuts a tone off when it has recognised it, and the rest of a tone may still be under way.
+        let is_cut_off = |at: usize| {
+            let behind = audio.iter().skip(at + WINDOW + STEP);
+            behind.take(WINDOW).all(|byte| *byte == silence)
+        };
+        for at in (0..length + Self::MARGIN).step_by(STEP) {
+            let is_one_enough = suspicion == Suspicion::High || is_cut_off(at);
+            // A press of 40 ms fills one of every second window, so the others need no look.
+            if !is_one_enough && at % WINDOW != 0 {
+                continue;
+            }
             let Some(key) = key_at(at) else { continue };
             // Speech has a key's pair now and then, but hardly in two windows.
-            if [at + STEP, at.wrapping_sub(STEP)]
-                .into_iter()
-                .any(|beside| key_at(beside) == Some(key))
-            {
+            let mut beside = [at + STEP, at.wrapping_sub(STEP)].into_iter();
+            if is_one_enough || beside.any(|beside| key_at(beside) == Some(key)) {
                 until = at + WINDOW + Self::MARGIN;
                 piece[at.saturating_sub(Self::MARGIN)..until.min(length)].fill(silence);
             }

@@ -10,7 +10,8 @@
 //! one. The exception is a peer behind a NAT, whose audio comes from its signalling source instead of the
 //! address that it names. We send to that source.
 //!
-//! An encrypted leg shows the latch only authentic packets, and [`crate::rate`] limits packet rates.
+//! An encrypted leg shows the latch only authentic packets. Such a packet proves its sender, so it may also come from a
+//! stranger's address, where a phone is then answered. [`crate::rate`] limits packet rates.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -86,6 +87,8 @@ struct Heard {
     last: MonotonicTime,
     /// From before the newest description: another source that fits takes its place at once.
     is_left: bool,
+    /// Only its key has vouched for it. A source at a known address takes its place at once too.
+    is_stranger: bool,
 }
 
 impl SourceLatch {
@@ -118,17 +121,32 @@ impl SourceLatch {
     ) -> SourceVerdict {
         if let Some(heard) = self.heard.as_mut().filter(|heard| heard.from == from) {
             heard.last = heard.last.max(now);
-            self.outer = self.outer.or_else(|| self.outer_of(from));
+            // A trunk's gateways send from other addresses than they listen at.
+            let is_phones = heard.is_stranger && self.origins.networks.is_empty();
+            self.outer = if is_phones { Some(from) } else { self.outer.or(self.outer_of(from)) };
             return SourceVerdict::Accepted;
         }
         if !self.takes_rtp_from(now, from) {
             return SourceVerdict::Refused;
         }
         if payload == PayloadFit::Expected {
-            self.heard = Some(Heard { from, last: now, is_left: false });
+            self.heard = Some(Heard { from, last: now, is_left: false, is_stranger: false });
             (self.outer, self.heard_rtcp) = (self.outer_of(from), None);
         }
         SourceVerdict::Accepted
+    }
+
+    /// Hears a source at an unknown address from now on, whose packet the leg's key has opened.
+    pub fn admit_stranger(&mut self, now: MonotonicTime, from: SocketAddr) {
+        self.heard = Some(Heard { from, last: now, is_left: false, is_stranger: true });
+        self.heard_rtcp = None;
+    }
+
+    /// A known address has sent what a stranger has brought first. So the stranger only copies, and is no longer heard.
+    pub fn leave_stranger_for(&mut self, from: SocketAddr) {
+        if self.heard.take_if(|heard| heard.is_stranger && heard.from != from).is_some() {
+            (self.outer, self.heard_rtcp) = (None, None);
+        }
     }
 
     /// Judges an RTCP packet: from whom RTP is heard, or from where the description says.
@@ -150,7 +168,9 @@ impl SourceLatch {
         // Where the description says that audio comes from, nobody else can be in the way.
         let is_taken = from != self.remote.rtp
             && self.heard.is_some_and(|heard| {
-                !heard.is_left && now.micros_since(heard.last) < SOURCE_SILENT_US
+                !heard.is_left
+                    && !heard.is_stranger
+                    && now.micros_since(heard.last) < SOURCE_SILENT_US
             });
         !is_taken && (from.ip() == self.remote.rtp.ip() || self.origins.contain(from.ip()))
     }

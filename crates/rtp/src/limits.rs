@@ -109,6 +109,9 @@ pub const RTCP_PER_SECOND_MAX: u64 = 20;
 /// Identifier of a phone's SRTP key (MKI), as long as RFC 4568 allows.
 /// At the limit: the relay refuses the key.
 pub const MKI_LEN_MAX: usize = 128;
+/// The keys beside its first to which a phone may change without signalling.
+/// At the limit: the relay refuses the key.
+pub const FURTHER_KEYS_MAX: usize = 15;
 /// SSRCs of one phone whose SRTP packets are checked for replays.
 /// At the limit: the one that has been silent longest is forgotten.
 pub const SRTP_SOURCES_MAX: usize = 8;
@@ -245,6 +248,10 @@ pub const CAPTURE_PIECE_MS: u32 = 500;
 /// How long a recording waits for a late packet, in milliseconds.
 /// At the limit: the recording has silence in its place.
 pub const CAPTURE_HOLD_MS: u32 = 400;
+/// How long after its piece has left a late packet is still recorded, in a piece of its own.
+pub const CAPTURE_OVERDUE_MS_MAX: u32 = 5_000;
+/// After so many packets in a row that the keys do not open, the owner is told. That is two seconds of audio.
+pub const UNREADABLE_PACKETS_MIN: u32 = 100;
 
 /// Nodes that store one recording while it is made.
 pub const KEEPERS_MAX: usize = 8;

@@ -109,6 +109,13 @@ impl Player {
         self.position = 0;
     }
 
+    /// The leg ends. A recording gives up its last part, and the end of the playing tells the owner that it was the last.
+    pub(crate) fn close(&mut self) {
+        if self.pieces.iter().any(Piece::records) {
+            self.cut();
+        }
+    }
+
     /// A press ends a recording, and the playing with it.
     pub(crate) fn key_pressed(&mut self) {
         if self.pieces.front().is_some_and(Piece::records) {

@@ -119,6 +119,10 @@ pub const SDP_MEDIA_MAX: usize = 16;
 pub const SDP_FORMATS_MAX: usize = 128;
 /// Most `a=crypto` lines that are kept for one stream.
 pub const SDP_CRYPTO_MAX: usize = 16;
+/// Keys in one `a=crypto` line. At the limit: the line is passed over.
+pub const SDP_KEYS_PER_LINE_MAX: usize = 16;
+/// The identifier of such a key (MKI), as long as RFC 4568 allows. At the limit: the line is passed over.
+pub const SDP_MKI_BYTES_MAX: usize = 128;
 
 // --- identity ------------------------------------------------------------------------------------
 

@@ -167,6 +167,9 @@ pub fn event(leg: LegId, epoch: u64, event: &SessionEvent) -> RelayEvent {
         SessionEvent::Refused { source } => {
             Event::Refused(MediaRefused { source: Some(endpoint_proto(*source)) })
         }
+        SessionEvent::Unreadable { source } => {
+            Event::Unreadable(MediaRefused { source: Some(endpoint_proto(*source)) })
+        }
         SessionEvent::Stopped { silent_ms } => {
             Event::Stopped(MediaStopped { silent_ms: *silent_ms })
         }

@@ -1,7 +1,7 @@
 //! Converts the keys of an encrypted leg. No error shows a key.
 
 use tandem_proto::relay::v1::{Srtp, SrtpKey, SrtpSuite};
-use tandem_rtp::srtp::{MasterKey, SrtpDescription, SrtpKeys, StreamStart, Suite};
+use tandem_rtp::srtp::{KeyOptions, MasterKey, SrtpDescription, SrtpKeys, StreamStart, Suite};
 
 /// What the owner wants of this process, which has the given `incarnation`.
 pub(super) fn description(srtp: &Srtp, incarnation: &str) -> Result<SrtpDescription, String> {
@@ -22,19 +22,35 @@ pub(super) fn description(srtp: &Srtp, incarnation: &str) -> Result<SrtpDescript
 
 /// A session's keys, for a reply.
 pub(super) fn keys_to(keys: SrtpKeys) -> Srtp {
-    let key_to = |key: MasterKey| SrtpKey {
-        suite: suite_to(key.suite()).into(),
-        key: key.key_and_salt().to_vec().into(),
-        mki: key.mki().to_vec().into(),
-    };
     Srtp {
-        sending: keys.sending.map(key_to),
-        receiving: keys.receiving.map(key_to),
+        sending: keys.sending.as_ref().map(key_to),
+        receiving: keys.receiving.as_ref().map(key_to),
         continues_in: String::new(),
     }
 }
 
+fn key_to(key: &MasterKey) -> SrtpKey {
+    let KeyOptions { further, derivation_rate_log2, has_plain_rtcp } = key.options();
+    SrtpKey {
+        suite: suite_to(key.suite()).into(),
+        key: key.key_and_salt().to_vec().into(),
+        mki: key.mki().to_vec().into(),
+        further: further.iter().map(key_to).collect(),
+        derivation_rate_log2: (*derivation_rate_log2).into(),
+        plain_rtcp: *has_plain_rtcp,
+    }
+}
+
 fn key_from(key: &SrtpKey) -> Result<MasterKey, String> {
+    let options = KeyOptions {
+        further: key.further.iter().map(bare_key_from).collect::<Result<_, _>>()?,
+        derivation_rate_log2: key.derivation_rate_log2.try_into().unwrap_or(u8::MAX),
+        has_plain_rtcp: key.plain_rtcp,
+    };
+    bare_key_from(key)?.with_options(options).map_err(|error| error.to_string())
+}
+
+fn bare_key_from(key: &SrtpKey) -> Result<MasterKey, String> {
     let suite = Suite::ALL.into_iter().find(|suite| suite_to(*suite) == key.suite());
     let suite = suite.ok_or("suite is missing, or unknown to this relay")?;
     MasterKey::new(suite, &key.key, &key.mki).map_err(|error| error.to_string())

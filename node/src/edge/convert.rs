@@ -123,12 +123,24 @@ const fn suite(suite: Suite) -> wire::SrtpSuite {
 }
 
 fn srtp_key(key: &MasterKey) -> wire::SrtpKey {
-    wire::SrtpKey { suite: suite(key.suite).into(), key: key.bytes.clone(), mki: key.mki.clone() }
+    wire::SrtpKey {
+        suite: suite(key.suite).into(),
+        key: key.bytes.clone(),
+        mki: key.mki.clone(),
+        further: key.further.iter().map(srtp_key).collect(),
+        derivation_rate_log2: key.derivation_rate_log2.into(),
+        plain_rtcp: key.has_plain_rtcp,
+    }
 }
 
 fn srtp_key_from(key: wire::SrtpKey) -> Option<MasterKey> {
     let suite = Suite::ALL.into_iter().find(|ours| suite(*ours) == key.suite())?;
-    Some(MasterKey { suite, bytes: key.key, mki: key.mki })
+    Some(MasterKey {
+        further: key.further.into_iter().map(srtp_key_from).collect::<Option<_>>()?,
+        derivation_rate_log2: key.derivation_rate_log2.try_into().ok()?,
+        has_plain_rtcp: key.plain_rtcp,
+        ..MasterKey::new(suite, key.key, key.mki)
+    })
 }
 
 fn play(play: &Play) -> wire::Play {
@@ -258,6 +270,9 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
         }
         Event::Refused(refused) => {
             MediaEvent::Refused { from: refused.source.and_then(endpoint_from)? }
+        }
+        Event::Unreadable(unreadable) => {
+            MediaEvent::Unreadable { from: unreadable.source.and_then(endpoint_from)? }
         }
         Event::Stopped(_) => MediaEvent::Stopped,
         Event::Dtmf(dtmf) => {

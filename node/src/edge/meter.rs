@@ -259,8 +259,13 @@ mod tests {
                 body.len()
             );
             let message = parse_datagram(bytes::Bytes::from(text)).expect("a message");
-            let transmit =
-                Transmit { flow, reconnect: None, bytes: message.to_bytes(), transaction: None };
+            let transmit = Transmit {
+                flow,
+                reconnect: None,
+                addressee: None,
+                bytes: message.to_bytes(),
+                transaction: None,
+            };
             let (call_id, sip) = received(&flow, &message);
             assert_eq!(sent(&transmit), Some((call_id, Sip { direction: Direction::Out, ..sip })));
             assert_eq!(sip.method == "other", start.starts_with("MADE-UP"));

@@ -71,6 +71,13 @@ impl Notes {
                 let (contact, agent) = self.whose(leg);
                 tracing::warn!(%leg, contact, agent, "a phone or carrier neither sends nor answers: it is hung up");
             }
+            Note::AudioUnreadable { leg, ref from } => {
+                let ((contact, agent), from) = (self.whose(leg), shown(from));
+                tracing::warn!(
+                    %leg, contact, agent, from,
+                    "a phone or carrier is not heard: none of its SRTP packets is authentic and new. It sends in clear, uses another key or MKI than it has named, or has reset its counter"
+                );
+            }
             Note::PeerForgot { leg } => {
                 let (contact, agent) = self.whose(leg);
                 tracing::info!(%leg, contact, agent, "a phone or carrier no longer knows its call");
@@ -178,6 +185,7 @@ fn log(note: &Note) {
         | Note::PeerSilent { .. }
         | Note::PeerForgot { .. }
         | Note::AudioFromElsewhere { .. }
+        | Note::AudioUnreadable { .. }
         | Note::AudioRefused { .. } => {}
         Note::LastedTooLong { leg } => {
             tracing::warn!(%leg, "an outside call has reached outside_call_max_ms, or the day's last minute: it is hung up")

@@ -1,7 +1,7 @@
 //! SIP over TCP and TLS: connections of peers and to peers.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, hash_map::Entry},
     io,
     net::SocketAddr,
     sync::{
@@ -17,7 +17,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tandem_callcontrol::io::{Finding, Input, TlsPeer};
 use tandem_sip::{
     message::{KeepAliveRole, StreamFramer, StreamItem},
-    transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport},
+    transaction::{Addressee, ConnectionId, Flow, TransactionId, Transmit, Transport},
 };
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
@@ -74,7 +74,8 @@ struct Table {
 #[derive(Debug, Default)]
 struct Open {
     by_id: HashMap<ConnectionId, Connection>,
-    by_remote: HashMap<(Transport, SocketAddr), ConnectionId>,
+    /// The newest last. A carrier's address has one for each of its domains.
+    by_remote: HashMap<(Transport, SocketAddr), Vec<ConnectionId>>,
 }
 
 #[derive(Debug)]
@@ -82,6 +83,8 @@ struct Connection {
     route: Route,
     /// What its peer's certificate was checked for.
     names: Names,
+    /// Whom we have opened it for.
+    addressee: Option<Addressee>,
     outbox: mpsc::Sender<Outgoing>,
 }
 
@@ -131,7 +134,7 @@ impl TcpEdge {
         let mut open = self.table.open.lock();
         if tls.set_carriers(carriers) {
             let is_unproven = |connection: &&Connection| {
-                let asked = self.table.names_for(connection.route);
+                let asked = self.table.names_for(connection.route, connection.addressee.as_ref());
                 let is_covered = !connection.names.is_empty()
                     && connection.names.iter().all(|name| asked.contains(name));
                 !asked.is_empty() && !is_covered
@@ -167,8 +170,8 @@ impl TcpEdge {
         let id = flow
             .connection
             .filter(|id| open.by_id.get(id).is_some_and(|it| it.route.transport == flow.transport))
-            .or_else(|| open.by_remote.get(&(flow.transport, flow.remote)).copied())
-            .or_else(|| open.by_remote.get(&(flow.transport, remote)).copied());
+            .or_else(|| self.table.connection_for(&open, flow.remote, &transmit))
+            .or_else(|| self.table.connection_for(&open, remote, &transmit));
         let outgoing = (transmit.bytes, transmit.transaction);
         if let Some(connection) = id.and_then(|id| open.by_id.get(&id)) {
             return connection.outbox.try_send(outgoing).map_err(|_| NotSent);
@@ -181,7 +184,8 @@ impl TcpEdge {
         if !is_served || open.by_id.len() >= self.table.connections_max {
             return Err(NotSent);
         }
-        let (opening, outbox) = self.table.add(&mut open, Flow { remote, ..flow }, Opener::Us);
+        let (opening, outbox) =
+            self.table.add(&mut open, Flow { remote, ..flow }, Opener::Us, transmit.addressee);
         drop(open);
         // An empty queue takes one message.
         outbox.try_send(outgoing).map_err(|_| NotSent)?;
@@ -195,30 +199,63 @@ impl TcpEdge {
 }
 
 impl Table {
+    /// A connection to this address that may carry this message.
+    fn connection_for(
+        &self,
+        open: &Open,
+        to: SocketAddr,
+        transmit: &Transmit,
+    ) -> Option<ConnectionId> {
+        let fits = |id: &&ConnectionId| {
+            let Some(connection) = open.by_id.get(id) else { return false };
+            match (&transmit.addressee, &connection.addressee, &self.tls) {
+                (Some(wanted), Some(own), Some(tls)) => tls.are_alike(wanted, own),
+                // A peer that has shown one trunk's certificate gets no requests for another.
+                (Some(wanted), None, Some(tls)) => {
+                    let asked = tls.asked_of_server(to.ip(), Some(wanted));
+                    connection.route.opener == Opener::Peer
+                        && connection.names.iter().all(|name| asked.contains(name))
+                }
+                (None, ..) | (.., None) => true,
+            }
+        };
+        open.by_remote.get(&(transmit.flow.transport, to))?.iter().rfind(fits).copied()
+    }
+
     fn add(
         &self,
         open: &mut Open,
         flow: Flow,
         opener: Opener,
+        addressee: Option<Addressee>,
     ) -> (Opening, mpsc::Sender<Outgoing>) {
         let id = ConnectionId(self.last.fetch_add(1, Ordering::Relaxed) + 1);
         let Flow { transport, local, remote, .. } = flow;
         let route = Route { id, transport, local, remote, opener };
-        let (names, (outbox, waiting)) = (self.names_for(route), mpsc::channel(OUTBOX_MAX));
-        open.by_id.insert(id, Connection { route, names: names.clone(), outbox: outbox.clone() });
+        let (names, (outbox, waiting)) =
+            (self.names_for(route, addressee.as_ref()), mpsc::channel(OUTBOX_MAX));
+        let connection = Connection {
+            route,
+            names: names.clone(),
+            addressee: addressee.clone(),
+            outbox: outbox.clone(),
+        };
+        open.by_id.insert(id, connection);
         // Whoever connects from a carrier's address has not proved to be it, and must not get its calls (RFC 5923).
         let is_unproved = |tls: &SipTls| {
             transport == Transport::Tls && names.is_empty() && tls.is_carrier(remote.ip())
         };
         if !self.tls.as_ref().is_some_and(is_unproved) {
-            open.by_remote.insert((transport, remote), id);
+            open.by_remote.entry((transport, remote)).or_default().push(id);
         }
-        (Opening { route, names, waiting }, outbox)
+        (Opening { route, names, addressee, waiting }, outbox)
     }
 
-    fn names_for(&self, route: Route) -> Names {
+    fn names_for(&self, route: Route, addressee: Option<&Addressee>) -> Names {
         match (&self.tls, route.transport, route.opener) {
-            (Some(tls), Transport::Tls, Opener::Us) => tls.asked_of_server(route.remote.ip()),
+            (Some(tls), Transport::Tls, Opener::Us) => {
+                tls.asked_of_server(route.remote.ip(), addressee)
+            }
             (Some(tls), Transport::Tls, Opener::Peer) => tls.asked_of_client(route.remote.ip()),
             _ => Names::new(),
         }
@@ -228,8 +265,11 @@ impl Table {
 impl Open {
     fn remove(&mut self, id: ConnectionId) {
         let Some(Connection { route, .. }) = self.by_id.remove(&id) else { return };
-        if self.by_remote.get(&(route.transport, route.remote)) == Some(&id) {
-            self.by_remote.remove(&(route.transport, route.remote));
+        if let Entry::Occupied(mut ids) = self.by_remote.entry((route.transport, route.remote)) {
+            ids.get_mut().retain(|other| *other != id);
+            if ids.get().is_empty() {
+                ids.remove();
+            }
         }
     }
 }
@@ -260,6 +300,7 @@ impl Route {
 struct Opening {
     route: Route,
     names: Names,
+    addressee: Option<Addressee>,
     waiting: mpsc::Receiver<Outgoing>,
 }
 
@@ -286,8 +327,12 @@ async fn accept(transport: Transport, listener: TcpListener, table: Arc<Table>, 
             port.say("all SIP connections are in use: no more are taken");
             continue;
         }
-        let (opening, _) =
-            table.add(&mut open, Flow { transport, local, remote, connection: None }, Opener::Peer);
+        let (opening, _) = table.add(
+            &mut open,
+            Flow { transport, local, remote, connection: None },
+            Opener::Peer,
+            None,
+        );
         drop(open);
         let (table, inbox) = (Arc::clone(&table), inbox.clone());
         tokio::spawn(async move {
@@ -306,7 +351,7 @@ async fn open_to(route: Route) -> io::Result<TcpStream> {
 
 /// Serves a connection until it ends, and then tells call control what was not sent. Without a stream it was never made.
 async fn serve(stream: Option<TcpStream>, opening: Opening, table: &Table, inbox: &Inbox) {
-    let Opening { route, names, mut waiting } = opening;
+    let Opening { route, names, addressee, mut waiting } = opening;
     let mut sending = None;
     if let Some(stream) = stream {
         let keepalive = TcpKeepalive::new()
@@ -323,7 +368,9 @@ async fn serve(stream: Option<TcpStream>, opening: Opening, table: &Table, inbox
                 // On the heap, so that an idle connection does not keep the room that its handshake took.
                 let secured = match route.opener {
                     Opener::Us => {
-                        Box::pin(tls.connect(stream, route.remote, names)).await.map(Box::new)
+                        Box::pin(tls.connect(stream, (route.remote, addressee.as_ref()), names))
+                            .await
+                            .map(Box::new)
                     }
                     Opener::Peer => {
                         Box::pin(tls.accept(stream, route.remote, names)).await.map(Box::new)

@@ -16,6 +16,7 @@ use rustls::{
 use tandem_callcontrol::io::TlsPeer;
 use tandem_common::tls::provider;
 use tandem_routing::trunk::HostName;
+use tandem_sip::transaction::Addressee;
 use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
@@ -108,9 +109,19 @@ impl SipTls {
     }
 
     /// What is asked of the server at this address. One that is no carrier must have its address in its certificate.
-    pub(super) fn asked_of_server(&self, address: IpAddr) -> Names {
-        let names = self.names(address, |_| true);
+    pub(super) fn asked_of_server(&self, address: IpAddr, addressee: Option<&Addressee>) -> Names {
+        let names = self.names(address, |carrier| is_meant(carrier, addressee));
         if names.is_empty() { vec![Accepted::Name(address.into())] } else { names }
+    }
+
+    /// True when a connection for the one trunk would be made and checked as one for the other.
+    pub(super) fn are_alike(&self, one: &Addressee, other: &Addressee) -> bool {
+        let carriers = self.carriers.read();
+        let approach = |addressee| {
+            let carrier = carriers.iter().find(|carrier| is_meant(carrier, Some(addressee)))?;
+            Some((&carrier.names, &carrier.fingerprints, carrier.withholds_certificate))
+        };
+        one == other || approach(one) == approach(other)
     }
 
     fn verifier(&self, names: Names) -> Arc<Verifier> {
@@ -118,11 +129,16 @@ impl SipTls {
     }
 
     /// The name that we ask the server at an address for, and whether it must not get our certificate.
-    fn approach_to(&self, address: IpAddr) -> (ServerName<'static>, bool) {
+    fn approach_to(
+        &self,
+        address: IpAddr,
+        addressee: Option<&Addressee>,
+    ) -> (ServerName<'static>, bool) {
         let carriers = self.carriers.read();
         let there = || {
             carriers
                 .iter()
+                .filter(|carrier| is_meant(carrier, addressee))
                 .filter(|carrier| carrier.networks.iter().any(|network| network.contains(address)))
         };
         let dns_name = there().flat_map(|carrier| &carrier.names).find_map(|name| match name {
@@ -163,11 +179,11 @@ impl SipTls {
     pub(super) async fn connect(
         &self,
         stream: TcpStream,
-        to: SocketAddr,
+        (to, addressee): (SocketAddr, Option<&Addressee>),
         names: Names,
     ) -> Option<TlsStream<TcpStream>> {
         let handshake = async {
-            let (asked_for, withholds_certificate) = self.approach_to(to.ip());
+            let (asked_for, withholds_certificate) = self.approach_to(to.ip(), addressee);
             let builder = ClientConfig::builder_with_provider(provider())
                 .with_safe_default_protocol_versions()
                 .map_err(io::Error::other)?
@@ -226,6 +242,11 @@ impl SipTls {
             tracing::warn!(%peer, cause, repeated, "a TLS handshake for SIP has failed");
         }
     }
+}
+
+/// A message without an addressee may be for any carrier at its address.
+fn is_meant(carrier: &TlsPeer, addressee: Option<&Addressee>) -> bool {
+    addressee.is_none_or(|addressee| *addressee.0 == *carrier.trunk.as_str())
 }
 
 fn advice(error: &Error) -> &'static str {

@@ -25,7 +25,7 @@ use tandem_routing::{name::Name, time::Millis};
 use tokio::task::JoinSet;
 use tonic::Status;
 
-use super::{Store, spans};
+use super::{Store, file, spans};
 use crate::{
     background::Stopping,
     cluster::{consensus::Core, storage::GROUP, transport::Purpose},
@@ -51,6 +51,23 @@ struct Written {
     unsynced: BTreeSet<FileId>,
     /// Writes that have failed since the last good one.
     failures: u32,
+}
+
+/// What the log says of a recording whose pieces have come.
+#[derive(Debug, PartialEq, Eq)]
+struct Known {
+    about: Vec<u8>,
+    /// Another queue may have lengthened its keeping. The file must say that too, for a restored catalog goes by it.
+    may_have_changed: bool,
+    /// Where the relay's audio stops counting.
+    end: Millis,
+}
+
+impl Known {
+    fn of(row: &Recording, relay: &Name) -> Self {
+        let may_have_changed = row.scenes.len() > 1;
+        Self { about: row.about.in_file(), may_have_changed, end: row.end_at(relay) }
+    }
 }
 
 /// The pieces that one relay holds for one keeper.
@@ -197,7 +214,7 @@ impl Store {
                 audio,
             });
         }
-        let abouts = || -> Vec<Option<(Vec<u8>, Millis)>> {
+        let abouts = || -> Vec<Option<Known>> {
             core.view(|replica, _| {
                 let (machine, own) = (&replica.0, replica.0.nodes().get(&core.member.node));
                 let may_keep = |row: &&Recording| {
@@ -205,7 +222,7 @@ impl Store {
                 };
                 let rows =
                     by_contact.keys().map(|id| machine.recordings().get(id).filter(may_keep));
-                rows.map(|row| row.map(|row| (row.about.in_file(), row.end_at(relay)))).collect()
+                rows.map(|row| row.map(|row| Known::of(row, relay))).collect()
             })
         };
         // A recording that this node does not know has just begun, or is stored already and may have been erased.
@@ -216,7 +233,10 @@ impl Store {
             .into_iter()
             .zip(by_contact)
             .filter_map(|(known, (id, pieces))| {
-                known.map(|(about, end)| (Kind::Call.of(id), about, spans::up_to(pieces, end)))
+                let Known { about, may_have_changed, end } = known?;
+                let mut pieces = spans::up_to(pieces, end);
+                pieces.extend(may_have_changed.then(|| file::about_piece(&about)));
+                Some((Kind::Call.of(id), about, pieces))
             })
             .collect();
         written.unsynced.extend(work.iter().map(|(id, ..)| *id));

@@ -137,6 +137,11 @@ fn frame(key: &ClusterKey, piece: &StoredPiece) -> io::Result<Vec<u8>> {
     Ok(frame)
 }
 
+/// The piece that says whose call it is. Of several in a file, the last one counts.
+pub(super) fn about_piece(about: &[u8]) -> StoredPiece {
+    StoredPiece { audio: about.to_vec().into(), ..StoredPiece::default() }
+}
+
 /// The piece that a frame names, and the length of its content.
 fn read_numbers(bytes: &[u8; NUMBERS_BYTES]) -> Option<(PieceId, usize)> {
     let (take, rest) = bytes.strip_prefix(FRAME_MARK)?.split_first_chunk()?;
@@ -242,8 +247,7 @@ impl Files {
     /// Writes the beginning of a file with a new key.
     fn begin(&self, id: FileId, file: &mut impl Write, about: &[u8]) -> io::Result<ClusterKey> {
         let key = ClusterKey::new(random_bytes());
-        let about =
-            frame(&key, &StoredPiece { audio: about.to_vec().into(), ..StoredPiece::default() })?;
+        let about = frame(&key, &about_piece(about))?;
         file.write_all(&[self.head(id, &key)?, about].concat())?;
         Ok(key)
     }

@@ -94,7 +94,8 @@ impl Stereo {
         let from = piece.start - self.given;
         let new = Take { from: piece.start, to: 0, paused_to: 0, heard_to: 0, has_audio: false };
         let own = self.takes.entry(piece.take).or_insert(new);
-        own.to = piece.start + u64::from(piece.samples);
+        // Audio that came late has a piece of its own, which lies within an earlier one.
+        own.to = own.to.max(piece.start + u64::from(piece.samples));
         if piece.audio.is_empty() {
             own.paused_to = own.to;
         } else {

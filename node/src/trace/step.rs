@@ -81,6 +81,9 @@ impl What {
             MediaEvent::Refused { from } => {
                 ("audio from an unexpected address is refused", Some(from))
             }
+            MediaEvent::Unreadable { from } => {
+                ("audio arrives, and its SRTP is not authentic or is a replay", Some(from))
+            }
             MediaEvent::Stopped => ("audio arrives no more", None),
             MediaEvent::Dtmf { .. } => ("a key is pressed", None),
             MediaEvent::Played { .. } => ("a prompt ends", None),

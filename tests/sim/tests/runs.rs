@@ -20,6 +20,10 @@ const KEPT: &[(&str, &str)] = &[
     ("asked-step-is-removed", include_str!("../plans/asked-step-is-removed.json")),
     ("key-after-the-hang-up", include_str!("../plans/key-after-the-hang-up.json")),
     ("joined-supervisor-in-a-pause", include_str!("../plans/joined-supervisor-in-a-pause.json")),
+    (
+        "pause-when-agents-change-sides",
+        include_str!("../plans/pause-when-agents-change-sides.json"),
+    ),
     ("agent-leaves-amid-a-secret", include_str!("../plans/agent-leaves-amid-a-secret.json")),
     ("pause-after-an-unlogged-move", include_str!("../plans/pause-after-an-unlogged-move.json")),
     (
@@ -111,7 +115,17 @@ fn seeds_with_oversight() {
     overseen.remove("internal");
     assert_eq!(
         Vec::from_iter(overseen),
-        ["collect", "declined", "join", "pause", "take-over", "whisper"]
+        [
+            "collect",
+            "declined",
+            "forbidden",
+            "join",
+            "kept longer",
+            "pause",
+            "private hold",
+            "take-over",
+            "whisper"
+        ]
     );
 }
 

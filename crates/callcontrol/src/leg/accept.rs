@@ -15,7 +15,7 @@ use tandem_sip::{
     message::{Request, StatusCode},
     sdp::{Capabilities, LocalDescription, Negotiated, Profile, SdpVersionBlock, Srtp},
     text::SipText,
-    transaction::{Flow, ServerTx},
+    transaction::{Flow, ServerTx, Transport},
 };
 
 use super::{
@@ -28,6 +28,12 @@ use super::{
 use crate::{CallControl, core::Core, io::Now, replies::address_of};
 
 pub(super) const ONLY_OVER_TLS: &str = "it must come over TLS";
+pub(crate) const SIPS_WITHOUT_TLS: &str = "it is sent to a sips: URI, so it must come over TLS";
+
+/// True for a request whose sender believes that it travels encrypted, and that has not (RFC 3261 section 26.2.2).
+pub(crate) fn demands_tls_in_vain(request: &Request, source: &Flow) -> bool {
+    request.uri.is_secure() && source.transport != Transport::Tls
+}
 
 /// An INVITE outside of any dialog.
 pub(crate) struct Incoming<'a> {
@@ -131,6 +137,10 @@ impl Core {
             self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, ONLY_OVER_TLS);
             return None;
         };
+        if demands_tls_in_vain(request, source) && !is_emergency {
+            self.refuse_call(now, server_tx, StatusCode::FORBIDDEN, SIPS_WITHOUT_TLS);
+            return None;
+        }
         if next_max_forwards(request) == Hops::TooMany {
             self.refuse_call(now, server_tx, StatusCode::TOO_MANY_HOPS, "too many hops");
             return None;

@@ -35,6 +35,7 @@ use super::{
     asks::status_of,
     encryption::Socket,
     facts::Fact,
+    other_streams::lines_of,
     passing,
     record::{self, Reserved},
 };
@@ -516,14 +517,17 @@ impl Core {
         let wanted = leg.srtp_over(leg.sip.transport)?;
         let local =
             if at == Socket::Next { leg.media.next_local() } else { leg.media.local.as_ref() };
-        media_at(&local?.clone(), leg.crypto_lines(at, agreed, wanted, &mut self.prng))
+        let media =
+            media_at(&local?.clone(), leg.crypto_lines(at, agreed, wanted, &mut self.prng))?;
+        Some(LocalMedia { other_streams: lines_of(&leg.sip.refused_streams), ..media })
     }
 }
 
 /// A description of our socket.
 pub(crate) fn media_at(local: &Endpoint, crypto: Vec<CryptoLine>) -> Option<LocalMedia> {
     let (address, port) = (local.address.parse().ok()?, local.port);
-    Some(LocalMedia { address, port, rtcp_port: None, crypto, direction: Direction::SendRecv })
+    let (direction, other_streams) = (Direction::SendRecv, Default::default());
+    Some(LocalMedia { address, port, rtcp_port: None, crypto, direction, other_streams })
 }
 
 pub(crate) fn leg_transport(transport: Transport) -> LegTransport {

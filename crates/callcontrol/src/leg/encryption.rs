@@ -9,7 +9,7 @@ use tandem_cluster::calls::leg::{Protection, Transport};
 use tandem_routing::trunk::Encryption as Policy;
 use tandem_sip::{
     prng::Prng,
-    sdp::{AnswerError, CryptoLine, MasterKey, Negotiated, Profile, Srtp, Suite},
+    sdp::{AnswerError, CryptoLine, MasterKey, Negotiated, Profile, Spelling, Srtp, Suite},
 };
 
 use super::{Leg, MediaSide};
@@ -45,6 +45,16 @@ impl OwnKeys {
         })
     }
 
+    /// Our line for the suite and the parameters of the peer's key.
+    fn line_for(
+        &mut self,
+        theirs: &MasterKey,
+        (tag, spelling): (u32, Spelling),
+        prng: &mut Prng,
+    ) -> CryptoLine {
+        CryptoLine { tag, key: like(theirs, self.get_or_make(theirs.suite, prng)), spelling }
+    }
+
     /// The lines of a first offer.
     pub(crate) fn offer(&mut self, wanted: Srtp, prng: &mut Prng) -> Vec<CryptoLine> {
         let suites = if wanted == Srtp::Never { &[] } else { &Suite::ALL[..] };
@@ -53,10 +63,15 @@ impl OwnKeys {
             .map(|(tag, suite)| CryptoLine {
                 tag,
                 key: self.get_or_make(*suite, prng),
-                has_plain_rtcp: false,
+                spelling: Spelling::Standard,
             })
             .collect()
     }
+}
+
+/// `UNENCRYPTED_SRTCP` holds for both directions.
+fn like(theirs: &MasterKey, ours: MasterKey) -> MasterKey {
+    MasterKey { has_plain_rtcp: theirs.has_plain_rtcp, ..ours }
 }
 
 /// The encryption of a leg.
@@ -161,7 +176,8 @@ impl Encryption {
     /// What a relay with these keys of ours is told; `None` for a leg in clear.
     pub(super) fn spec(&self, ours: &OwnKeys) -> Option<Box<SrtpSpec>> {
         let on = self.on.as_ref()?;
-        let sending = self.suite().and_then(|suite| ours.get(suite)).cloned();
+        let sending =
+            on.theirs.as_ref().and_then(|key| Some(like(key, ours.get(key.suite)?.clone())));
         let keys = SrtpKeys { sending, receiving: on.theirs.clone() };
         Some(Box::new(SrtpSpec { keys, continues_in: on.continues_in.clone() }))
     }
@@ -235,21 +251,20 @@ impl Leg {
         prng: &mut Prng,
     ) -> Vec<CryptoLine> {
         let media = &mut self.media;
-        let chosen = match agreed {
-            Some(agreed) => agreed
-                .remote_crypto
-                .as_ref()
-                .map(|line| (line.tag, line.key.suite, line.has_plain_rtcp)),
-            None => media.encryption.suite().map(|suite| (1, suite, false)),
-        };
+        let known = media.encryption.on.as_ref().and_then(|on| on.theirs.clone());
         let next = if at == Socket::Next { media.successor.as_mut() } else { None };
         let keys = next.and_then(|next| next.keys_in_offer()).unwrap_or(&mut media.encryption.ours);
-        match chosen {
-            Some((tag, suite, has_plain_rtcp)) => {
-                vec![CryptoLine { tag, key: keys.get_or_make(suite, prng), has_plain_rtcp }]
+        match (agreed, known) {
+            (Some(agreed), _) => (agreed.remote_crypto.iter())
+                .map(|line| keys.line_for(&line.key, (line.tag, line.spelling), prng))
+                .collect(),
+            // The relay has told the key of an earlier owner, but not how the peer spells its suite.
+            (None, Some(theirs)) => {
+                let draft = theirs.suite.draft_name().map(|_| Spelling::Draft);
+                let names = (1..).zip([Spelling::Standard].into_iter().chain(draft));
+                names.map(|name| keys.line_for(&theirs, name, prng)).collect()
             }
-            None if agreed.is_some() => Vec::new(),
-            None => keys.offer(wanted, prng),
+            (None, None) => keys.offer(wanted, prng),
         }
     }
 }

@@ -215,7 +215,8 @@ impl Core {
     pub(crate) fn end_fork(&mut self, now: Now, leg: &mut Leg, response: &Response) {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.clone());
         let Some(invitation) = invitation else { return };
-        let invite = self.invite_skeleton(leg, &invitation);
+        let mut invite = self.invite_skeleton(leg, &invitation);
+        invite.cseq.number = response.cseq.number;
         let hop = hop_of(self, leg);
         if let Some(ack) = self.end_stray(now, &invite, &hop, response) {
             leg.sip.acks.keep(response, &ack);

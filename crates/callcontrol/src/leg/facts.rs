@@ -65,6 +65,8 @@ pub(crate) enum Fact {
     Visits,
     /// The relay has stopped for the pause that began at this time.
     Paused(ClusterTime),
+    /// The session has other streams beside its audio than the log knows.
+    Streams,
 }
 
 /// A fact whose proposal is in flight.
@@ -136,7 +138,8 @@ impl Core {
         if matches!(leg.stage, Stage::Over) && leg.awaits_rescuers() {
             return;
         }
-        while let Some(fact) = leg.facts.pop_front() {
+        let may_end = !leg.visit.awaits_last_part;
+        while let Some(fact) = leg.facts.pop_front_if(|fact| may_end || !is_last(*fact)) {
             let ahead = leg.numbers_to_reserve();
             let Some(command) = self.command_of(leg, fact, ahead) else {
                 // The ringing or the silence stopped before this fact was sent.
@@ -190,6 +193,11 @@ impl Core {
                 Command::LegAsks(LegFact { leg: id, epoch, fact })
             }
             Fact::Paused(fact) => Command::LegPaused(LegFact { leg: id, epoch, fact }),
+            Fact::Streams => Command::LegStreams(LegFact {
+                leg: id,
+                epoch,
+                fact: leg.sip.refused_streams.clone(),
+            }),
             Fact::Returns(fact) => Command::LegReturns(LegFact { leg: id, epoch, fact }),
             Fact::Visits => {
                 Command::LegVisits(LegFact { leg: id, epoch, fact: leg.visit.telling.clone()? })

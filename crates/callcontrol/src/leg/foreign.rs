@@ -151,6 +151,13 @@ impl Core {
         }
         let mut waiting = Vec::new();
         for (other_contact, invite, hop) in invites {
+            // The log does not know which of its offers a phone has got last.
+            let contact_uri = other_contact.unwrap_or(&invitation.target.contact_uri);
+            for later in self.later_offers(leg, &invite, (contact_uri, &hop)) {
+                let request = build_cancel(&later, &[CancelledFor::Ended.reason()]);
+                let cancel = ForeignRequest { request, hop: hop.clone(), call: call.clone() };
+                self.send_foreign(now, cancel, NO_OWNER);
+            }
             let request = build_cancel(&invite, &[CancelledFor::Ended.reason()]);
             let cancel = ForeignRequest { request, hop: hop.clone(), call: call.clone() };
             if other_contact != rung.as_ref() {

@@ -95,7 +95,7 @@ impl Core {
             _ if matches!(leg.kind, Kind::Agent(_)) && !leg.is_internal() && leg.is_unbridged() => {
                 self.ended(leg, LegEnd::HeardNobody);
             }
-            _ => self.ended(leg, LegEnd::PeerHungUp),
+            _ => self.end_behind_last_word(now, leg),
         }
     }
 

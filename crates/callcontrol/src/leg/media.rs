@@ -123,6 +123,7 @@ impl Core {
         if over || leg.media.asking.is_some() {
             return;
         }
+        self.report_other_streams(leg);
         let wanted = self.wanted_session(leg);
         let has_new_pause = leg.take_new_pause();
         if leg.media.told.as_ref() == Some(&wanted) && !has_new_pause {
@@ -428,6 +429,9 @@ impl Core {
                     let due = now.instant + REFUSED_AUDIO_TOLD_AFTER;
                     self.set_timer(leg.id, TimerKind::Refused, due);
                 }
+            }
+            MediaEvent::Unreadable { ref from } => {
+                self.note(Note::AudioUnreadable { leg: leg.id, from: from.clone() });
             }
             // Said again. Taking it would forget the takeovers since (invariant E2).
             MediaEvent::Restarted { ssrc, .. } if ssrc == leg.media.origin.ssrc => {}

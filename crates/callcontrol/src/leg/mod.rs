@@ -22,6 +22,7 @@ pub(crate) mod media;
 mod media_side;
 pub(crate) mod missed_bye;
 pub(crate) mod monitoring;
+mod other_streams;
 pub(crate) mod passing;
 pub(crate) mod phone_calls;
 pub(crate) mod probe;
@@ -29,6 +30,7 @@ pub(crate) mod progress;
 pub(crate) mod record;
 pub(crate) mod refer;
 pub(crate) mod reinvite;
+mod retries;
 pub(crate) mod returning;
 pub(crate) mod ring;
 pub(crate) mod ringing;
@@ -180,6 +182,7 @@ pub(crate) struct Invite {
     pub(crate) cancel: Option<CancelledFor>,
     /// The agent's other phones, which ring as well.
     pub(crate) others: Vec<OtherPhone>,
+    pub(crate) spare_flows: Vec<SpareFlow>,
     /// The highest-ranking refusal among the phones that stopped ringing.
     pub(crate) refused: Option<StatusCode>,
 }
@@ -190,6 +193,15 @@ pub(crate) struct OtherPhone {
     pub(crate) client_tx: ClientTx,
     pub(crate) request: Request,
     pub(crate) heard: Heard,
+    pub(crate) at: PhoneAt,
+}
+
+/// An INVITE that waits until another flow of the same phone proves to be dead.
+#[derive(Debug)]
+pub(crate) struct SpareFlow {
+    /// The Contact of that flow.
+    pub(crate) follows: String,
+    pub(crate) request: Request,
     pub(crate) at: PhoneAt,
 }
 

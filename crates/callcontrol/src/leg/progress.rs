@@ -18,7 +18,13 @@ use super::{
     facts::Fact,
     ring::{INVITE_CSEQ, cseqs_after},
 };
-use crate::{core::Core, io::Now, limits::PRACKS_MAX, replies::address_of, trunks::is_challenge};
+use crate::{
+    core::Core,
+    io::Now,
+    limits::PRACKS_MAX,
+    replies::{address_of, for_trunk},
+    trunks::is_challenge,
+};
 
 pub(super) const EARLY_MEDIA: HeaderName = HeaderName::Other(SipText::from_static("P-Early-Media"));
 
@@ -221,7 +227,7 @@ impl Core {
         });
         let peer = named.unwrap_or(leg.sip.peer);
         let hop = self.hop(sip_transport(leg.sip.transport), peer, leg.sip.connection);
-        let hop = Hop { passes_gate: leg.is_local(), ..hop };
+        let hop = Hop { passes_gate: leg.is_local(), ..for_trunk(hop, leg.trunk_name()) };
         self.send_next_prack(now, leg, prack, hop);
     }
 

@@ -46,7 +46,7 @@ use crate::{
     derive::{self, Purpose},
     io::{Note, Now},
     limits::PHONE_REACTS_WITHIN,
-    replies::{Described, SDP, address_of, described, uri_of},
+    replies::{Described, SDP, address_of, described, for_trunk, uri_of},
 };
 
 /// The CSeq of the INVITE that begins a dialog.
@@ -113,7 +113,7 @@ impl Core {
                 self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
                 self.watch_trunk(now, leg);
                 leg.sip.stated = leg.media.local.clone();
-                let others = self.invite_others(now, leg, &whole);
+                let (others, spare_flows) = self.invite_others(now, leg, &whole);
                 leg.stage = Stage::Inviting(Box::new(Invite {
                     client_tx,
                     request,
@@ -123,6 +123,7 @@ impl Core {
                     heard: Heard::Nothing,
                     cancel: None,
                     others,
+                    spare_flows,
                     refused: None,
                 }));
             }
@@ -417,7 +418,9 @@ impl Core {
         if self.leaves_silent_trunk(now, leg) {
             return;
         }
+        let unheard = Self::unheard_contacts(leg);
         self.give_up_unheard_others(now, leg);
+        unheard.iter().for_each(|dead| self.ring_spare_flow(now, leg, dead));
         if matches!(&leg.stage, Stage::Inviting(invite) if invite.heard == Heard::Nothing) {
             self.orphan_invite(now, leg);
             if self.goes_on_ringing(leg, None) {
@@ -557,7 +560,7 @@ fn unreachable_call_id() -> CallId {
 /// The route to a leg's phone.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
-    let hop = Hop { passes_gate: leg.is_local(), ..hop };
+    let hop = Hop { passes_gate: leg.is_local(), ..for_trunk(hop, leg.trunk_name()) };
     if leg.sip.transport == LegTransport::Udp {
         return hop;
     }

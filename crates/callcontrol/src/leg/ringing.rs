@@ -12,7 +12,7 @@ use tandem_sip::{
 };
 
 use super::{
-    CancelledFor, Heard, Invite, Leg, OtherPhone, PhoneAt, SipSide, Stage,
+    CancelledFor, Heard, Invite, Leg, OtherPhone, PhoneAt, SipSide, SpareFlow, Stage,
     admission::sip_transport,
     ring::{fit_to_transport, phone_address},
 };
@@ -72,16 +72,19 @@ fn is_global(status: StatusCode) -> bool {
 }
 
 impl Core {
-    /// Sends the same INVITE to the agent's other phones.
+    /// Sends the same INVITE to the agent's other phones, and prepares it for their spare flows.
     pub(crate) fn invite_others(
         &mut self,
         now: Now,
         leg: &Leg,
         first: &Request,
-    ) -> Vec<OtherPhone> {
-        let Some(view) = &leg.view else { return Vec::new() };
-        let Some(invitation) = &view.leg.invitation else { return Vec::new() };
-        let mut others = Vec::new();
+    ) -> (Vec<OtherPhone>, Vec<SpareFlow>) {
+        let (mut others, mut spare_flows) = (Vec::<OtherPhone>::new(), Vec::new());
+        let Some((view, invitation)) =
+            leg.view.as_ref().and_then(|view| Some((view, view.leg.invitation.as_ref()?)))
+        else {
+            return (others, spare_flows);
+        };
         for phone in view.other_phones.iter().filter(|it| leg.srtp_over(it.transport).is_some()) {
             let at = PhoneAt::of(phone, self.settings.udp);
             let mut request = self.invite_to(leg, invitation, phone, at.transport);
@@ -91,15 +94,31 @@ impl Core {
             request.headers.remove(&HeaderName::Contact);
             request.headers.push_address(HeaderName::Contact, &contact);
             fit_to_transport(&mut request, leg, at.transport);
-            let hop = Hop { passes_gate: leg.is_local(), ..self.hop_to(&at) };
-            match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
-                Ok(client_tx) => {
-                    others.push(OtherPhone { client_tx, request, heard: Heard::Nothing, at });
-                }
-                Err(error) => self.unexpected(leg.id, error),
+            let instance = leg.instance_of(&at.contact_uri);
+            let is_same_phone =
+                |uri: &&String| instance.is_some() && leg.instance_of(uri) == instance;
+            let invited = others.iter().map(|other| &other.at.contact_uri);
+            let follows =
+                invited.chain([&invitation.target.contact_uri]).find(is_same_phone).cloned();
+            match follows {
+                Some(follows) => spare_flows.push(SpareFlow { follows, request, at }),
+                None => others.extend(self.invite_other(now, leg, at, request)),
             }
         }
-        others
+        (others, spare_flows)
+    }
+
+    pub(super) fn invite_other(
+        &mut self,
+        now: Now,
+        leg: &Leg,
+        at: PhoneAt,
+        request: Request,
+    ) -> Option<OtherPhone> {
+        let hop = Hop { passes_gate: leg.is_local(), ..self.hop_to(&at) };
+        let sent = self.sip.send_request(now.instant, request.clone(), &hop, leg.owner);
+        let client_tx = sent.map_err(|error| self.unexpected(leg.id, error)).ok()?;
+        Some(OtherPhone { client_tx, request, heard: Heard::Nothing, at })
     }
 
     /// Handles a response from a phone that is not in the first place, or its timeout (`None`).
@@ -138,6 +157,9 @@ impl Core {
         let first = invitation.map(|invitation| invitation.target.contact_uri.clone());
         if let (Stage::Inviting(invite), Some(first)) = (&mut leg.stage, first) {
             invite.bring_forward(&mut leg.sip, &first, other);
+            if leg.trunk.provisionals.invite_cseq() != invite.request.cseq.number {
+                leg.trunk.provisionals.begin(invite.request.cseq.number);
+            }
         }
     }
 
@@ -183,7 +205,7 @@ impl Core {
         }
     }
 
-    fn hop_to(&self, at: &PhoneAt) -> Hop {
+    pub(super) fn hop_to(&self, at: &PhoneAt) -> Hop {
         self.hop(sip_transport(at.transport), at.peer, None)
     }
 }

@@ -3,7 +3,10 @@
 use std::{net::SocketAddr, time::Instant};
 
 use bytes::Bytes;
-use tandem_cluster::calls::leg::{Endpoint, Transport};
+use tandem_cluster::calls::{
+    leg::{Endpoint, Transport},
+    streams::RefusedStreams,
+};
 use tandem_sip::{
     dialog::{
         AckKeeper, Dialog, Glare, OkRetransmission,
@@ -76,6 +79,8 @@ pub(crate) struct SipSide {
     pub(crate) connection: Option<ConnectionId>,
     pub(crate) description: LocalDescription,
     pub(crate) agreed: Option<Negotiated>,
+    /// Those that the log has, or is being told.
+    pub(crate) refused_streams: RefusedStreams,
     pub(crate) glare: Glare,
     pub(crate) timer: Option<SessionTimer>,
     /// Our session timer policy; `None`: no session timer.
@@ -169,6 +174,7 @@ impl SipSide {
             connection: None,
             description,
             agreed: None,
+            refused_streams: RefusedStreams::default(),
             glare: Glare::default(),
             timer: None,
             timer_policy: None,

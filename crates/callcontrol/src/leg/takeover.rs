@@ -138,6 +138,7 @@ impl Core {
         };
         let mut sip = SipSide::new(now, transport, peer, reach, description);
         sip.dialog = dialog;
+        sip.refused_streams = view.sip.refused_streams.as_deref().cloned().unwrap_or_default();
         let answered = view
             .other_phones
             .iter()

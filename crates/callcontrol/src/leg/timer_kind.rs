@@ -45,10 +45,12 @@ pub(crate) enum TimerKind {
     Digit,
     /// Send a BYE or CANCEL again if the lease is back.
     EndAgain,
+    /// The relay should have given up the rest of a voicemail.
+    LastPart,
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 21] = [
+    pub(crate) const ALL: [Self; 22] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -70,5 +72,6 @@ impl TimerKind {
         Self::NewSocket,
         Self::Digit,
         Self::EndAgain,
+        Self::LastPart,
     ];
 }

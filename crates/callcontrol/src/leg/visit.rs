@@ -12,9 +12,12 @@ use std::{
     time::Duration,
 };
 
-use tandem_cluster::visits::{
-    HeardSoFar, VisitEvent, VisitReport,
-    playing::{Listens, Question, VisitView},
+use tandem_cluster::{
+    command::LegEnd,
+    visits::{
+        HeardSoFar, VisitEvent, VisitReport,
+        playing::{Listens, Question, VisitView},
+    },
 };
 use tandem_flow::{
     play::{Audio, Piece},
@@ -25,7 +28,10 @@ use super::{Leg, Stage, TimerKind, facts::Fact};
 use crate::{
     core::{Core, TicketUse},
     io::{Note, Now, Output, RecordedSpec, Secrets, Source, Ticket},
-    limits::{DIGITS_APART_MAX, PARTS_FOR_THE_OTHER_SIDE, RECORDED_PER_REPORT_MAX, VISIT_NEWS_MAX},
+    limits::{
+        DIGITS_APART_MAX, LAST_PART_WITHIN, PARTS_FOR_THE_OTHER_SIDE, RECORDED_PER_REPORT_MAX,
+        VISIT_NEWS_MAX,
+    },
 };
 
 /// What a digit is that follows the last one soon, even if their step has ended.
@@ -68,6 +74,8 @@ pub(crate) struct VisitSide {
     asked: Option<(u16, Ticket)>,
     /// True while a prompt that counts as played is still heard.
     has_tail: bool,
+    /// True from a hang-up in a message until the relay has given up the rest of it. The log must get that before the end.
+    pub(super) awaits_last_part: bool,
 }
 
 impl std::fmt::Debug for VisitSide {
@@ -190,9 +198,13 @@ impl Leg {
 
     /// True while the other side of a cut may take over a caller who speaks a message.
     fn may_record_on_elsewhere(&self) -> bool {
-        let mut pieces = self.visit_view().into_iter().flat_map(|view| &view.play.pieces);
         self.view.as_ref().is_some_and(|view| view.may_be_kept_alone || view.contested.is_some())
-            && pieces.any(|piece| matches!(piece, Piece::Record { .. }))
+            && self.takes_a_message()
+    }
+
+    fn takes_a_message(&self) -> bool {
+        let mut pieces = self.visit_view().into_iter().flat_map(|view| &view.play.pieces);
+        pieces.any(|piece| matches!(piece, Piece::Record { .. }))
     }
 
     /// The playing that the relay has, while the caller must hear its end before their agent.
@@ -285,6 +297,12 @@ impl Core {
     }
 
     pub(crate) fn played(&mut self, now: Now, leg: &mut Leg, serial: u32, left_ms: u32) {
+        if leg.visit.awaits_last_part {
+            if leg.visit_view().is_none_or(|view| view.play.serial == serial) {
+                self.stop_awaiting_last_part(leg);
+            }
+            return;
+        }
         if left_ms > 0 {
             leg.visit.has_tail = true;
             self.set_timer(
@@ -402,6 +420,22 @@ impl Core {
         }
         let ask = question.ask;
         self.hear(leg, VisitEvent::Answer { ask, answer }, 0);
+    }
+
+    /// The peer has said BYE. People hang up right behind their last word, which is still at the relay then.
+    pub(crate) fn end_behind_last_word(&mut self, now: Now, leg: &mut Leg) {
+        let speaks = leg.is_established() && leg.takes_a_message();
+        leg.visit.awaits_last_part |= speaks;
+        self.ended(leg, LegEnd::PeerHungUp);
+        if speaks {
+            self.set_timer(leg.id, TimerKind::LastPart, now.instant + LAST_PART_WITHIN);
+        }
+    }
+
+    pub(crate) fn stop_awaiting_last_part(&mut self, leg: &mut Leg) {
+        leg.visit.awaits_last_part = false;
+        self.clear_timer(leg.id, TimerKind::LastPart);
+        self.tell_next(leg);
     }
 
     /// The call is over: what was recorded still goes to the log, before its end.

@@ -514,7 +514,11 @@ fn refuse(core: &mut Core, now: Now, open: &Open, refusal: Refusal) {
                 core.respond(now, server_tx, &response.with_header(HeaderName::MinExpires, least));
             }
         }
-        Refusal::Malformed | Refusal::TooMany | Refusal::Older | Refusal::InClear => {
+        Refusal::Malformed
+        | Refusal::TooMany
+        | Refusal::Older
+        | Refusal::InClear
+        | Refusal::NotSecure => {
             core.answer(now, server_tx, status);
         }
     }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use tandem_cluster::{
     calls::{
-        binding::{Binding, PhoneTarget},
+        binding::{Binding, FlowId, PhoneTarget},
         leg::Owner,
     },
     command::{Command, PutBinding},
@@ -19,7 +19,11 @@ use super::{Granted, Open, Phone, Proof, Registrar, Watched};
 use crate::{
     core::Core,
     io::{Now, PhoneAccount},
-    leg::{admission::leg_transport, encryption::allowed},
+    leg::{
+        accept::{SIPS_WITHOUT_TLS, demands_tls_in_vain},
+        admission::leg_transport,
+        encryption::allowed,
+    },
     limits::{
         BINDING_LIFETIME_MS_MIN, CONTACTS_PER_REGISTER_MAX, REGISTRATION_GRACE, REGISTRATIONS_MAX,
         STREAM_REGISTRATION_S_MAX,
@@ -54,13 +58,15 @@ pub(super) enum Refusal {
     Full,
     /// The phone's calls must be encrypted, and it does not use TLS.
     InClear,
+    /// It names a sips: URI, and does not use TLS.
+    NotSecure,
 }
 
 impl Refusal {
     pub(super) fn status(self) -> StatusCode {
         match self {
             Self::Malformed => StatusCode::BAD_REQUEST,
-            Self::TooMany | Self::InClear => StatusCode::FORBIDDEN,
+            Self::TooMany | Self::InClear | Self::NotSecure => StatusCode::FORBIDDEN,
             Self::TooBrief => StatusCode::INTERVAL_TOO_BRIEF,
             Self::Older => StatusCode::SERVER_INTERNAL_ERROR,
             Self::Full => StatusCode::SERVICE_UNAVAILABLE,
@@ -73,6 +79,7 @@ impl Refusal {
             Self::Malformed => "its credentials or Contact cannot be read",
             Self::TooMany => "it names too many phones at once",
             Self::InClear => "its encryption is set to always, so it must register over TLS",
+            Self::NotSecure => SIPS_WITHOUT_TLS,
             Self::TooBrief => "it asks for a shorter time than [sip] register_min_s",
             Self::Older => "its CSeq is lower than that of the registration in force",
             Self::Full => {
@@ -138,6 +145,22 @@ impl Registrar {
         let uri = binding_uri(&wanted.contact.uri, flow);
         let order = self.order(now, open, proof, account, &uri)?;
         let phone = (account.phone, uri.clone());
+        // A phone that removes its old Contact names the same flow as its new one has.
+        let replaces = flow.is_some() && wanted.expires_s != Some(0);
+        let is_replaced =
+            |row: &&Binding| replaces && row.flow() == flow && row.target.contact_uri != uri;
+        let replaced: Vec<&Binding> = account.bindings.iter().filter(is_replaced).collect();
+        // They go first, so that the new one pushes no other out. But an agent must not be without a phone in between.
+        let go_first = replaced.len() < account.bindings.len();
+        let mut removals = Vec::new();
+        for row in replaced {
+            self.order(now, open, proof, account, &row.target.contact_uri)?;
+            removals.push(remove(account, row.target.contact_uri.clone()));
+            plan.unwatch.push((account.phone, row.target.contact_uri.clone()));
+        }
+        if go_first {
+            plan.commands.append(&mut removals);
+        }
         if wanted.expires_s == Some(0) {
             if account.bindings.iter().any(|row| row.target.contact_uri == uri) {
                 plan.commands.push(remove(account, uri));
@@ -147,6 +170,9 @@ impl Registrar {
         }
         if allowed(account.encryption, leg_transport(open.source.transport)).is_none() {
             return Err(Refusal::InClear);
+        }
+        if demands_tls_in_vain(&open.request, &open.source) {
+            return Err(Refusal::NotSecure);
         }
         let granted_s = grant_s(core, open, wanted.expires_s).ok_or(Refusal::TooBrief)?;
         // A refresh takes no new row.
@@ -170,12 +196,16 @@ impl Registrar {
             // The log goes by the CSeq within one Call-ID, and knows nothing of nonces.
             put.call_id = format!("{} restarted {}", put.call_id, proof.made.0);
         }
+        if let Some(flow) = flow {
+            put.call_id = flow.behind(&put.call_id);
+        }
         if order == Order::Restarted || account.bindings.iter().all(|row| is_due(row, &put, now)) {
             plan.commands.push(Command::PutBinding(put));
         } else if account.is_agent_away {
             // A refresh here takes the agent back from an away site.
             plan.notices.push(Command::PutBinding(put));
         }
+        plan.commands.append(&mut removals);
         plan.watch.push((phone, watched));
         plan.granted.push((wanted.contact.detached(), granted_s));
         Ok(())
@@ -197,7 +227,7 @@ impl Registrar {
         let row = account.bindings.iter().find(|row| row.target.contact_uri == uri);
         let row = row.map(|row| {
             let written = now.wall.0.saturating_sub(now.cluster.since(row.written).0 / 1_000);
-            (row.call_id.as_str(), row.cseq, WallSeconds(written))
+            (row.call_id_without_flow(), row.cseq, WallSeconds(written))
         });
         let newer =
             here.into_iter().chain(row).filter(|(of, seen, _)| *of == call_id && cseq < *seen);
@@ -231,17 +261,17 @@ impl Registrar {
 }
 
 /// Which of its connections a phone registers by RFC 5626. Behind a proxy the connection is not ours to keep.
-fn flow_of(open: &Open, contact: &NameAddr) -> Option<u32> {
+fn flow_of(open: &Open, contact: &NameAddr) -> Option<FlowId> {
     let is_outbound = open.request.headers.lists(&HeaderName::Supported, "outbound")
         && open.request.vias.len() == 1
         && open.source.transport.is_reliable();
-    if is_outbound && contact.instance().is_some() { contact.reg_id() } else { None }
+    if is_outbound { Some(FlowId::new(&contact.instance()?, contact.reg_id()?)) } else { None }
 }
 
 /// Bindings are known by their URI, and a phone may give the same one for all its connections.
-fn binding_uri(contact: &Uri, flow: Option<u32>) -> String {
+fn binding_uri(contact: &Uri, flow: Option<FlowId>) -> String {
     let mut uri = contact.clone();
-    if let (Uri::Sip(sip), Some(flow @ 2..)) = (&mut uri, flow) {
+    if let (Uri::Sip(sip), Some(flow @ 2..)) = (&mut uri, flow.map(|flow| flow.reg_id)) {
         sip.params.set(SipText::from_static("reg-id"), Some(flow.into()));
     }
     uri.expose()

@@ -33,6 +33,7 @@ impl CallControl {
     #[must_use]
     pub fn tls_peers(&self) -> Vec<TlsPeer> {
         let peer = |line: &TrunkState| TlsPeer {
+            trunk: line.trunk.name.clone(),
             networks: line.networks.clone(),
             names: line.trunk.certificate_names().cloned().collect(),
             fingerprints: line.trunk.certificate_fingerprints.clone(),

@@ -280,7 +280,7 @@ impl Core {
         mut request: Request,
         peer: SocketAddr,
     ) -> Option<ClientTx> {
-        let hop = self.hop(line.transport(), peer, None);
+        let hop = self.hop_to_trunk(line, peer);
         let mut via = hop.via(&mut self.prng);
         // A NAT may change our port (RFC 3581).
         via.params.set(tandem_sip::text::SipText::from_static("rport"), None);

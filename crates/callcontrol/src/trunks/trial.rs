@@ -258,7 +258,7 @@ impl Core {
         peer: SocketAddr,
     ) -> bool {
         let sent = self.ask_trunk(now, line, invite.clone(), peer);
-        let hop = self.hop(line.transport(), peer, None);
+        let hop = self.hop_to_trunk(line, peer);
         trial.call = sent.map(|client_tx| Call { client_tx, invite, peer, hop });
         trial.call.is_some()
     }

@@ -6,6 +6,7 @@ use tandem_callcontrol::io::{Source, Tone};
 use tandem_cluster::{
     calls::conversation::{AgentRequest, Refusal, Target},
     command::{Command, Rejection},
+    recording::monitoring::{Mode, SupervisorRequest},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec, Readiness},
@@ -120,6 +121,25 @@ fn keys() {
         assert_eq!((counted.offered, counted.answered, counted.handled), (1, 1, 1));
         over(world);
     }
+}
+
+// Goal: a supervisor who has joined talks with the agent during a hold, and keeps the caller when the agent hangs up.
+#[test]
+fn a_supervisor_who_has_joined_stays() {
+    let mut world = talking(1);
+    let (contact, join) = (contact(&world).id, SupervisorRequest::Observe(Mode::Join));
+    world.command(Command::Supervise { contact, supervisor: name("bob"), ask: join }).unwrap();
+    world.run(5_000);
+    assert_hear(&world, &[&["carol", "amy", "bob"]]);
+    for (keys, group) in [("*7", &["amy", "bob"][..]), ("*0", &["carol", "amy", "bob"])] {
+        assert!(world.press_keys("amy", keys));
+        world.run(4_000);
+        assert_hear(&world, &[group]);
+    }
+    world.ua("amy").hang_up();
+    world.run(4_000);
+    assert_hear(&world, &[&["carol", "bob"]]);
+    over(world);
 }
 
 // Goal: a command that a dying node had half received is carried out once, by the next owner.

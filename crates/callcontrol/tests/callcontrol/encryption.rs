@@ -63,6 +63,40 @@ fn policies_shape_the_offer() {
     }
 }
 
+// Goal: a caller who believes that their call travels encrypted is refused if it has not.
+#[test]
+fn a_sips_uri_needs_tls() {
+    let mut world = World::center(1, Net::clean());
+    world.add_caller("carol", 1);
+    let contact = ("Contact", "<sip:carol@192.0.2.9>".to_owned());
+    world.ua("carol").outside("INVITE", &format!("sips:{NUMBER}@tandem.example"), &[contact]);
+    world.run(500);
+    assert_eq!(world.see("carol").outside.last().unwrap().1.status(), 403);
+    assert_eq!(world.legs(), 0);
+}
+
+// Goal: a phone that refuses keys under the plain profile gets the secure one, and then none with keys. With `always` it
+// gets no offer in clear.
+#[test]
+fn a_phone_that_refuses_gets_another_offer() {
+    for (policy, taken, offers, talks) in [
+        ("if-offered", ("RTP/SAVP", true), 2, true),
+        ("if-offered", ("RTP/AVP", false), 3, true),
+        ("if-offered", ("RTP/SAVPF", true), 3, false),
+        ("always", ("RTP/AVP", false), 1, false),
+    ] {
+        let mut world = world(policy);
+        world.ua("amy").takes_only = Some(taken);
+        world.ua("carol").invite(NUMBER);
+        world.run(1_000);
+        assert_eq!(world.see("amy").calls.len(), offers, "{policy}, {taken:?}");
+        if talks {
+            settle(&mut world);
+            assert_eq!(session(&world, "amy").is_some(), taken.1);
+        }
+    }
+}
+
 // Goal: an agent's phone that is reached in clear gets no key, although their other phone does. With `always` it does not
 // ring.
 #[test]

@@ -16,6 +16,7 @@ use crate::world::{
     net::Net,
     node::{KEY, REALM},
     text::Msg,
+    ua::Reaction,
 };
 
 pub const PASSWORD: &str = "correct horse";
@@ -596,4 +597,62 @@ fn a_second_connection() {
     world.expect(4_000, "a re-INVITE", |w| !w.see("amy").call().requests.is_empty());
     world.run(1_000);
     assert_talks(&world);
+}
+
+/// Registers a flow of Amy's phone over a new connection to node 2, with a Contact that has this port.
+fn register_flow(world: &mut World, flow: u32, port: u16) {
+    register_flow_for(world, flow, port, 3_600);
+}
+
+fn register_flow_for(world: &mut World, flow: u32, port: u16, expires_s: u32) {
+    let index = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+    world.ua("amy").addr.set_port(port);
+    world.connect(index, 2);
+    let contact = format!(
+        "<sip:amy@192.0.2.1:{port};transport=tcp>;+sip.instance=\"<urn:uuid:1>\";reg-id={flow}"
+    );
+    let phone = Register {
+        contacts: vec![contact],
+        call_id: format!("from-{port}-for-{expires_s}"),
+        expires: Some(expires_s),
+        is_outbound: true,
+        ..Register::amy(1)
+    };
+    assert_eq!(register(world, &phone).status(), 200);
+    world.run(100);
+}
+
+// Goal: a flow that is made anew replaces itself, and pushes no other out (RFC 5626 section 6). It stays when
+// the phone then removes its old Contact.
+#[test]
+fn a_flow_replaces_itself() {
+    let mut world = world(33);
+    register_flow(&mut world, 2, 6_000);
+    (6_001..6_007).for_each(|port| register_flow(&mut world, 1, port));
+    register_flow_for(&mut world, 1, 6_005, 0);
+    let rows = world.log.machine.bindings().iter();
+    let uris: Vec<_> = rows.map(|row| row.target.contact_uri.as_str()).collect();
+    assert_eq!(
+        uris,
+        ["sip:amy@192.0.2.1:6000;transport=tcp;reg-id=2", "sip:amy@192.0.2.1:6006;transport=tcp"]
+    );
+}
+
+// Goal: a phone with two flows at one node rings once. When that flow is dead, the other one gets the call.
+#[test]
+fn a_dead_flow_is_followed_by_the_next() {
+    let mut world = world(34);
+    register_flow(&mut world, 1, 6_000);
+    register_flow(&mut world, 2, 6_001);
+    world.ua("amy").plan.invited = Reaction::Rejects(100, 430);
+    world.add_caller("carol", 1);
+    world.ua("carol").invite(NUMBER);
+    world.expect(2_000, "an INVITE", |w| !w.see("amy").calls.is_empty());
+    assert_eq!(world.see("amy").calls.len(), 1);
+    // The simulated phone has one address at a time.
+    world.ua("amy").addr.set_port(6_000);
+    world.expect(500, "a second INVITE", |w| w.see("amy").calls.len() == 2);
+    world.ua("amy").plan.invited = Reaction::Answers(10, 100);
+    world.expect(1_000, "they talk", |w| w.connected() == 1);
+    assert_eq!(world.see("amy").calls[1].call_id, world.see("amy").calls[0].call_id);
 }

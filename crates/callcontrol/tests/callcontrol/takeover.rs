@@ -567,3 +567,19 @@ fn an_answer_that_was_made_up() {
     world.ua("carol").hang_up();
     world.run(100_000);
 }
+
+// Goal: the offer of a new owner repeats the streams that the first one has refused (RFC 3264 section 8).
+#[test]
+fn a_takeover_repeats_every_stream() {
+    let mut world = World::center(1, Net::clean());
+    world.add_caller("carol", 1);
+    world.ua("carol").offers_video = true;
+    world.ua("carol").invite(NUMBER);
+    world.run(2_000);
+    let answer = world.see("carol").call().peer_sdp.clone().unwrap();
+    world.crash_node(1, true);
+    world.run(5_000);
+    let offer = world.see("carol").call().peer_sdp.as_ref().unwrap();
+    assert!(offer.version > answer.version);
+    assert_eq!((answer.streams, offer.streams), (2, 2));
+}

@@ -539,6 +539,7 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::LegVisits(_)
         | Command::LegSilent(_)
         | Command::LegPaused(_)
+        | Command::LegStreams(_)
         | Command::PassHeaders(_)
         | Command::HandOverLeg(_)
         | Command::SendLegHome(_)

@@ -47,6 +47,7 @@ impl Machine {
                 Event::CallerReturned(contact) => self.stop_calling(contact),
                 Event::ContactConnected { contact, offer, .. } => {
                     self.outgoing_answered(contact);
+                    self.end_former_agents_pause(contact);
                     self.colleague_found(contact, offer, events);
                 }
                 Event::ColleagueReleased(contact) => self.third_failed(contact, events),

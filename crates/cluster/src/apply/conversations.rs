@@ -90,7 +90,7 @@ impl Machine {
                 fact.fact.ask,
                 AgentRequest::Hold | AgentRequest::Transfer(_) | AgentRequest::Consult(_)
             )
-            && let Err(refusal) = self.change_sides(row.agent, events)
+            && let Err(refusal) = self.let_caller_lead(row.agent, events)
         {
             return Ok(Reply::Refused(refusal));
         }
@@ -133,6 +133,13 @@ impl Machine {
         true
     }
 
+    /// The agent who has called a colleague becomes the agent of that call.
+    fn let_caller_lead(&mut self, agent: AgentId, events: &mut Vec<Event>) -> Result<(), Refusal> {
+        let id = self.change_sides(agent, events)?;
+        self.end_former_agents_pause(id);
+        Ok(())
+    }
+
     /// An agent's phone has dialled: a third party while it holds the caller, or else a call of its own.
     pub(crate) fn admit_second_call(
         &mut self,
@@ -156,7 +163,7 @@ impl Machine {
             .get(&second.agent)
             .is_none_or(|row| matches!(row.work, WorkState::Busy(_)));
         if !has_call && self.internal_leg_of(second.agent).is_some() {
-            self.change_sides(second.agent, events).map_err(Rejection::Conversation)?;
+            self.let_caller_lead(second.agent, events).map_err(Rejection::Conversation)?;
         } else if !has_call && self.header().machine_version >= OUTGOING_SINCE {
             let admitted = self.admit_own_call(proposer, second, events);
             return admitted
@@ -553,14 +560,17 @@ impl Machine {
         let leaving: Vec<LegId> = self.legs_of(id).filter(leaves).map(|leg| leg.id).collect();
         leaving.into_iter().for_each(|leg| self.end_leg(leg, EndCause::Transferred));
         if self.legs().get(&party).is_some_and(|leg| leg.role == LegRole::Outside) {
+            // The call leaves its queue, whose ban must not end with that.
+            if self.is_recording_forbidden(id) {
+                self.end_recording(id);
+            }
             self.set_stage(id, Stage::Outside(party));
             self.end_contact(id, EndReason::Transferred, events);
         } else {
             self.close_conversation(id, events);
             self.queue.transfer_to_colleague(id, events);
             self.follow_hold(id);
+            self.end_former_agents_pause(id);
         }
     }
-
-    // --- rows ------------------------------------------------------------------------------------------
 }

@@ -103,6 +103,7 @@ impl Machine {
                 self.supervise(*contact, supervisor, *ask, events)
             }
             Command::LegPaused(fact) => self.leg_paused(proposer, fact),
+            Command::LegStreams(fact) => self.note_streams(proposer, fact),
             Command::Drill(command) => self.drill_command(proposer, command, events),
             Command::Outgoing(command) => self.outgoing_command(proposer, command, events),
             Command::Merge(command) => self.merge_command(proposer, command, events),

@@ -79,7 +79,7 @@ impl Machine {
         let talks = self.queue.contacts().get(&contact).is_some_and(
             |row| matches!(row.state, ContactState::Connected { offer: with, .. } if with == offer),
         );
-        if !talks {
+        if !talks || self.leave_caller_to_supervisor(contact, events) {
             return;
         }
         let caller = self.callers_leg(contact).map(|leg| leg.control);

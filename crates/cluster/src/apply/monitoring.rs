@@ -24,6 +24,12 @@ impl Machine {
         if self.header().machine_version < RECORDING_SINCE {
             return;
         }
+        if self.queue.has_changed_privacy() {
+            // This tells the owners of all these calls.
+            for id in self.monitorings().iter().map(|row| row.contact).collect::<Vec<_>>() {
+                self.update_monitoring(id, |_| {});
+            }
+        }
         let contacts = self.queue.contacts();
         let connected = contacts
             .changed()
@@ -95,6 +101,9 @@ impl Machine {
         if row.is_some_and(|row| row.pause.is_some()) {
             self.end_pause(id);
             return Ok(());
+        }
+        if self.is_recording_forbidden(id) {
+            return Err(Refusal::QueueDoesNotRecord);
         }
         if self.recordings().get(&id).is_some_and(|row| !row.is_ended()) {
             return Ok(());

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
+    digest::row_hash,
     row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
@@ -40,7 +41,8 @@ pub struct Binding {
     pub phone: PhoneId,
     /// Where it is.
     pub target: PhoneTarget,
-    /// Call-ID and CSeq of the REGISTER: an older one never undoes a newer one.
+    /// Call-ID and CSeq of the REGISTER: an older one never undoes a newer one. Behind a blank, which no Call-ID has,
+    /// follow a mark of a restart and the [`FlowId`].
     pub call_id: String,
     /// See `call_id`.
     pub cseq: u32,
@@ -49,6 +51,47 @@ pub struct Binding {
     /// The replicated lifetime; the edge writes again after half of it, whatever the phone does in
     /// between.
     pub expires: ClusterTime,
+}
+
+/// A digest of the `+sip.instance` by which a phone names itself (RFC 5626).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Instance(pub u64);
+
+/// One of a phone's connections. It keeps this name when it is made anew from another port.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FlowId {
+    pub instance: Instance,
+    pub reg_id: u32,
+}
+
+const FLOW_MARK: &str = " flow ";
+
+impl FlowId {
+    /// URNs of phones are the same in any letter case.
+    #[must_use]
+    pub fn new(instance: &[u8], reg_id: u32) -> Self {
+        Self { instance: Instance(row_hash(&instance.to_ascii_lowercase(), &[]) as u64), reg_id }
+    }
+
+    /// The `call_id` of this flow's binding.
+    #[must_use]
+    pub fn behind(self, call_id: &str) -> String {
+        format!("{call_id}{FLOW_MARK}{:x} {}", self.instance.0, self.reg_id)
+    }
+}
+
+impl Binding {
+    #[must_use]
+    pub fn flow(&self) -> Option<FlowId> {
+        let (instance, reg_id) = self.call_id.rsplit_once(FLOW_MARK)?.1.split_once(' ')?;
+        let instance = Instance(u64::from_str_radix(instance, 16).ok()?);
+        Some(FlowId { instance, reg_id: reg_id.parse().ok()? })
+    }
+
+    #[must_use]
+    pub fn call_id_without_flow(&self) -> &str {
+        self.call_id.rsplit_once(FLOW_MARK).map_or(&self.call_id, |(call_id, _)| call_id)
+    }
 }
 
 impl Row for Binding {

@@ -185,6 +185,7 @@ impl Machine {
         if let Some(row) = self.trunk_legs.remove(&id) {
             self.index.remove_trunk_leg(row);
         }
+        self.leg_streams.remove(&id);
         let leg = self.legs.remove(&id)?;
         self.index.remove_leg(leg);
         let (contact, tenant) = (leg.contact, leg.tenant);

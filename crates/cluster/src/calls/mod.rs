@@ -15,5 +15,6 @@ pub mod phone;
 mod phone_rows;
 pub mod reach;
 pub mod records;
+pub mod streams;
 pub mod trunk;
 pub(crate) mod trunking;

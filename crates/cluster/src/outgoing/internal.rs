@@ -15,7 +15,7 @@ use crate::{
         conversation::Refusal,
         leg::{Control, Leg, LegPhase, LegRole},
     },
-    ids::{AgentId, LegId, TenantId},
+    ids::{AgentId, ContactId, LegId, TenantId},
     machine::Machine,
     rows::rows,
 };
@@ -91,12 +91,12 @@ impl Machine {
         self.compose(composed, events);
     }
 
-    /// Gives a call to the agent who is its caller.
+    /// Gives a call to the agent who is its caller, and returns it.
     pub(crate) fn change_sides(
         &mut self,
         agent: AgentId,
         events: &mut Vec<Event>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<ContactId, Refusal> {
         let own = self.internal_leg_of(agent).ok_or(Refusal::NoConversation)?;
         let id = own.contact;
         self.check_plain_talk(id)?;
@@ -119,11 +119,11 @@ impl Machine {
         self.update_leg(row.leg, |leg| leg.role = LegRole::Caller);
         self.update_leg(own, |leg| leg.role = LegRole::Agent { agent, offer });
         self.follow_hold(id);
-        Ok(())
+        Ok(id)
     }
 
     /// True when the caller of a contact is an agent.
-    pub(crate) fn is_internal(&self, contact: crate::ids::ContactId) -> bool {
+    pub(crate) fn is_internal(&self, contact: ContactId) -> bool {
         !self.internal_legs.is_empty()
             && self.callers_leg(contact).is_some_and(|leg| self.internal_legs.contains(&leg.id))
     }

@@ -6,6 +6,7 @@ use tandem_routing::{
     settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
     table::{Row, RowChange, Was},
     time::Millis,
+    versions::RECORDING_RULES_SINCE,
 };
 
 use super::{
@@ -88,14 +89,18 @@ impl Machine {
             (Progress::OffTheLine, true) => row.progress = Progress::Running { since: now },
             _ => {}
         }
+        let is_talk = matches!(scene, Scene::Agent(_) | Scene::Outside);
         if row.scenes.last().is_none_or(|(_, last)| *last != scene) && row.scenes.len() < SCENES_MAX
         {
             row.scenes.push((length, scene));
         }
         if let Some(media) = self.line_of(id).and_then(Leg::media) {
-            let is_paused = self.monitorings.get(&id).is_some_and(CallMonitoring::is_paused);
+            let is_paused = self.monitorings.get(&id).is_some_and(CallMonitoring::is_paused)
+                || self.is_recording_forbidden(id)
+                || !is_talk && self.has_private_hold(id);
             row.follow_relay(media.relay, if is_paused { length } else { length + MOVE_TAKES });
         }
+        self.follow_rules(&mut row);
         row.keepers = self.keepers_for(tenant, id, &row.keepers);
         let (is_lost, must_end) = (
             row.keepers.is_empty() && !before.keepers.is_empty(),
@@ -110,6 +115,27 @@ impl Machine {
         if must_end && is_on_the_line {
             self.end_unrecorded(id, events);
         }
+    }
+
+    /// Gives a recording the rules of the queue in which its caller talks now.
+    fn follow_rules(&self, row: &mut Recording) {
+        let id = row.about.contact;
+        let Some(contact) = self.queue.contacts().get(&id) else { return };
+        if self.header().machine_version < RECORDING_RULES_SINCE {
+            return;
+        }
+        let is_required = self.rules_of(id).is_some_and(|rules| rules.is_required);
+        if !matches!(contact.state, ContactState::Connected { .. }) {
+            // A caller who waits is free of the queue that they have left, and not yet bound by the next.
+            row.is_required &= is_required;
+            return;
+        }
+        row.is_required = is_required;
+        // A change of the first queue's own keeping applies only to later recordings.
+        let others = self.queues_of_talk(id).filter(|queue| queue.name != row.about.queue);
+        let rules = others.filter_map(|queue| self.queue.recording_rules(queue));
+        row.about.keep_days =
+            rules.map(|rules| rules.keep_days).fold(row.about.keep_days, u64::max);
     }
 
     /// Ends a call that must not go on without its recording.

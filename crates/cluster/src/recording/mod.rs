@@ -50,12 +50,13 @@ pub struct Recording {
 pub struct About {
     pub contact: ContactId,
     pub tenant: TenantId,
-    /// The queue whose settings it follows.
+    /// The queue in which it has begun.
     pub queue: Name,
     pub caller: CallerNumber,
     pub called: Name,
     pub began: UtcMillis,
     pub began_in_log: ClusterTime,
+    /// The longest keeping of all queues in which the caller has talked.
     pub keep_days: u64,
     /// The caller has heard the notice.
     pub was_told: bool,

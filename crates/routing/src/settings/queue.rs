@@ -20,7 +20,8 @@ use crate::{
     strategy::Strategy,
     versions::{
         EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
-        OUTGOING_SINCE, RECORDING_SINCE, RISING_PLACE_SINCE, TELEPHONY_SINCE,
+        OUTGOING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE, RISING_PLACE_SINCE,
+        TELEPHONY_SINCE,
     },
 };
 
@@ -190,6 +191,12 @@ settings! { QUEUE:
         .unset_means("the first number that leads to it").option("shown-number").since(OUTGOING_SINCE);
     /// The short numbers that agents may call for this queue, as `116123`. They go to the carrier as they are dialled.
     SHORT_NUMBERS = Setting::new("short_numbers", SHORT).option("short-number").since(NUMBER_PLANS_SINCE);
+    /// Records nothing while a caller is in this queue, also if their recording has begun in another. It overrules `record`.
+    RECORD_FORBIDDEN = Setting::new("record_forbidden", Flag).option("record-forbidden").since(RECORDING_RULES_SINCE);
+    /// Keeps a caller out of the recording and away from supervisors while they talk with nobody: on hold, during a
+    /// consultation, and in line after a transfer.
+    RECORD_PRIVATE_HOLD = Setting::new("record_private_hold", Flag)
+        .option("record-private-hold").since(RECORDING_RULES_SINCE);
 }
 
 settings! { AFTER_DECLINE_FIELDS:

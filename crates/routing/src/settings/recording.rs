@@ -30,6 +30,9 @@ impl State {
     /// `None` for a queue that never records.
     #[must_use]
     pub fn recording_rules(&self, row: &Queue) -> Option<RecordingRules> {
+        if self.forbids_recording(row) {
+            return None;
+        }
         let get = |setting: &Setting| self.of_queue(row, setting);
         let whole =
             |setting: &Setting| get(setting).and_then(Value::as_whole).unwrap_or(setting.whole());
@@ -45,6 +48,27 @@ impl State {
                 .and_then(|key| key.as_text()?.parse().ok()),
             is_required: get(&queue::RECORD_REQUIRED).is_some(),
             keep_days: whole(&queue::RECORD_KEEP_DAYS),
+        })
+    }
+
+    #[must_use]
+    pub fn forbids_recording(&self, row: &Queue) -> bool {
+        self.of_queue(row, &queue::RECORD_FORBIDDEN).is_some()
+    }
+
+    #[must_use]
+    pub fn keeps_hold_private(&self, row: &Queue) -> bool {
+        self.of_queue(row, &queue::RECORD_PRIVATE_HOLD).is_some()
+    }
+
+    /// True when the running command has changed what a queue keeps out of recordings.
+    #[must_use]
+    pub fn has_changed_privacy(&self) -> bool {
+        let keys = [queue::RECORD_FORBIDDEN.key, queue::RECORD_PRIVATE_HOLD.key];
+        self.extras.changed().any(|(id, before)| {
+            let [before, after] = [before, self.extras.get(id)]
+                .map(|row| keys.map(|key| row.is_some_and(|row| row.values.contains_key(key))));
+            before != after
         })
     }
 

@@ -182,6 +182,7 @@ pub enum TableTag {
     FormerTenant = 113,
     WrongCodes = 114,
     WebhookHeader = 115,
+    LegStreams = 116,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

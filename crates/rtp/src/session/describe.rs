@@ -74,6 +74,7 @@ impl MediaSession {
             stream: OutgoingStream::new(now, &description.origin),
             origin_ssrc: description.origin.ssrc,
             receiver: None,
+            unreadable: 0,
             generator: Generator {
                 next_frame_at: None,
                 beep_position: 0,

@@ -4,9 +4,9 @@
 
 use std::net::SocketAddr;
 
-use super::{DropReason, MediaSession, Sink};
+use super::{DropReason, MediaFlow, MediaSession, Output, SessionEvent, Sink};
 use crate::{
-    limits::DATAGRAM_MAX,
+    limits::{DATAGRAM_MAX, SOURCE_SILENT_US, UNREADABLE_PACKETS_MIN},
     srtp::{OpenRefused, Protocol, Receiver, SrtpDescription, SrtpKeys},
     stream::StreamOrigin,
     time::MonotonicTime,
@@ -68,24 +68,60 @@ impl MediaSession {
         bytes: &[u8],
         sink: &mut impl Sink,
     ) -> Result<(), DropReason> {
-        let latch = self.latch.as_ref().ok_or(DropReason::Direction)?;
+        let may_move = protocol == Protocol::Rtp && self.is_phone_silent(now);
+        let latch = self.latch.as_mut().ok_or(DropReason::Direction)?;
         let is_expected = match protocol {
             Protocol::Rtp if !self.direction.receives() => return Err(DropReason::Direction),
             Protocol::Rtp => latch.takes_rtp_from(now, from),
             Protocol::Rtcp => latch.takes_rtcp_from(from),
         };
         let mut buffer = [0; DATAGRAM_MAX];
-        let is_news = protocol == Protocol::Rtp && self.is_refusal_news();
         let receiver = self.receiver.as_mut().expect("the session is encrypted");
         if !is_expected {
             // A stranger gets no search, and its copy of a packet does not make the original a replay.
-            if is_news && receiver.would_open(now, bytes, &mut buffer) {
-                self.note_refused(from, sink);
+            if !may_move || !receiver.is_newest(now, bytes, &mut buffer) {
+                return Err(DropReason::Source);
             }
-            return Err(DropReason::Source);
+            latch.admit_stranger(now, from);
         }
-        let bytes = receiver.open(now, protocol, bytes, &mut buffer)?;
-        self.handle_clear(now, protocol, from, bytes, sink)
+        let opened = receiver.open(now, protocol, bytes, &mut buffer);
+        if is_expected && protocol == Protocol::Rtp && opened == Err(OpenRefused::Replayed) {
+            latch.leave_stranger_for(from);
+        }
+        if protocol == Protocol::Rtp && receiver.key().is_some() {
+            self.count_unreadable(opened.err(), from, sink);
+        }
+        self.handle_clear(now, protocol, from, opened?, sink)
+    }
+
+    /// True when no address has been heard for so long that another may take its place (invariant M2).
+    fn is_phone_silent(&self, now: MonotonicTime) -> bool {
+        match self.flow {
+            MediaFlow::Waiting { since } | MediaFlow::Flowing { last: since, .. } => {
+                now.micros_since(since) >= SOURCE_SILENT_US
+            }
+            MediaFlow::Stopped { .. } => true,
+            MediaFlow::Unasked => false,
+        }
+    }
+
+    fn count_unreadable(
+        &mut self,
+        refused: Option<OpenRefused>,
+        source: SocketAddr,
+        sink: &mut impl Sink,
+    ) {
+        match refused {
+            None => self.unreadable = 0,
+            // Phones keep a NAT open with datagrams that are no RTP.
+            Some(OpenRefused::Malformed) => {}
+            Some(OpenRefused::Unauthentic | OpenRefused::Replayed) => {
+                self.unreadable = self.unreadable.saturating_add(1);
+                if self.unreadable == UNREADABLE_PACKETS_MIN {
+                    sink.put(Output::Event(SessionEvent::Unreadable { source }));
+                }
+            }
+        }
     }
 }
 

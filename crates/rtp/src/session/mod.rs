@@ -107,6 +107,11 @@ pub enum SessionEvent {
         /// From where.
         source: SocketAddr,
     },
+    /// Packets keep arriving on an encrypted leg, and none can be opened. Said once, until one has been opened.
+    Unreadable {
+        /// From where.
+        source: SocketAddr,
+    },
     /// A key was pressed.
     Dtmf(KeyPress),
     /// A part of a recording is complete.
@@ -214,6 +219,8 @@ pub struct MediaSession {
     origin_ssrc: Ssrc,
     /// For an encrypted leg.
     receiver: Option<Box<Receiver>>,
+    /// The packets in a row that it has not opened.
+    unreadable: u32,
     generator: Generator,
     player: Option<Box<Player>>,
     /// Once the leg has been recorded or supervised.
@@ -308,9 +315,11 @@ impl MediaSession {
         self.report_when_due(now, sink);
     }
 
-    /// Ends the session: says goodbye to the phone (RFC 3550 section 6.6).
+    /// Ends the session: hands over the rest of what it records, and says goodbye to the phone (RFC 3550 section 6.6).
     pub fn close(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
         self.follow_oversight(now, OversightDescription::default());
+        self.player.iter_mut().for_each(|player| player.close());
+        self.report_events(sink);
         self.say_goodbye(now, sink);
     }
 
@@ -444,6 +453,8 @@ impl MediaSession {
                 oversight.take_packet(now, Side::Said, codec, &packet);
             }
             self.note_tones(now, codec, &packet);
+        } else if kind == PayloadKind::Event {
+            self.oversight.iter_mut().for_each(|oversight| oversight.take_event(now));
         }
         if kind != PayloadKind::Event {
             self.spoken = Some(Spoken { header, samples: packet.payload.len() as u16, at: now });
@@ -454,12 +465,8 @@ impl MediaSession {
         Ok(())
     }
 
-    fn is_refusal_news(&self) -> bool {
-        !matches!(self.flow, MediaFlow::Flowing { .. }) && self.refusal == Refusal::Untold
-    }
-
     fn note_refused(&mut self, source: SocketAddr, sink: &mut impl Sink) {
-        if self.is_refusal_news() {
+        if !matches!(self.flow, MediaFlow::Flowing { .. }) && self.refusal == Refusal::Untold {
             self.refusal = Refusal::Told;
             sink.put(Output::Event(SessionEvent::Refused { source }));
         }

@@ -104,6 +104,11 @@ impl Oversight {
         );
     }
 
+    /// Notes a telephone-event of the phone or of a peer.
+    pub(super) fn take_event(&mut self, now: MonotonicTime) {
+        self.capture.iter_mut().for_each(|capture| capture.hears_a_key(now));
+    }
+
     pub(super) fn is_one_way(&self, peer: LegId) -> bool {
         self.one_way.contains(&peer)
     }
@@ -128,8 +133,8 @@ impl MediaSession {
         *overruled = pauses.overrules(now).then(|| wanted.clone());
         let wanted = if overruled.is_some() { wanted.paused() } else { wanted };
         let recording = wanted.capture.as_ref().map(|wanted| wanted.recording);
-        if let Some(mut ended) = capture.take_if(|capture| Some(capture.recording()) != recording) {
-            ended.flush(now, captured);
+        if let Some(ended) = capture.take_if(|capture| Some(capture.recording()) != recording) {
+            ended.end(now, captured);
         }
         match (capture.as_mut(), wanted.capture) {
             (Some(running), Some(wanted)) => running.follow(now, wanted, captured),

@@ -7,6 +7,8 @@
 //! |counter mode|MKI, tag|index, MKI, tag|
 //! |GCM|tag, MKI|tag, index, MKI|
 
+use std::borrow::Cow;
+
 use aes::{
     Aes128Enc, Aes256Enc,
     cipher::{
@@ -40,6 +42,8 @@ pub struct Ciphers {
     rtp: Cipher,
     rtcp: Cipher,
     fingerprint: u64,
+    /// For the key's further keys.
+    further: Vec<Self>,
 }
 
 struct Cipher {
@@ -65,6 +69,9 @@ pub(super) struct Framed<'a> {
     pub(super) ssrc: Ssrc,
     /// Means nothing in RTCP.
     pub(super) sequence: u16,
+    /// False for RTCP of which all stays in clear.
+    is_encrypted: bool,
+    whole: &'a [u8],
     header: &'a [u8],
     rest: &'a [u8],
 }
@@ -88,43 +95,53 @@ impl<'a> Framed<'a> {
         let (header, rest) = bytes.split_at_checked(header_len)?;
         let ssrc = Ssrc(u32::from_be_bytes(*header.get(ssrc_at..)?.first_chunk()?));
         let sequence = u16::from_be_bytes(*header.get(2..)?.first_chunk()?);
-        Some(Self { protocol, ssrc, sequence, header, rest })
+        Some(Self { protocol, ssrc, sequence, is_encrypted: true, whole: bytes, header, rest })
+    }
+
+    /// The same RTCP packet with so many further bytes in clear (RFC 3711 section 3.4).
+    fn in_clear(self, more: usize) -> Self {
+        let (header, rest) = self.whole.split_at(self.header.len() + more);
+        Self { is_encrypted: false, header, rest, ..self }
     }
 
     /// What the tag covers beside the packet: the rollover counter, or the SRTCP index with its flag.
     fn index_word(&self, index: u64) -> [u8; 4] {
         match self.protocol {
             Protocol::Rtp => ((index >> 16) as u32).to_be_bytes(),
-            Protocol::Rtcp => (index as u32 | ENCRYPTED_FLAG).to_be_bytes(),
+            Protocol::Rtcp if self.is_encrypted => (index as u32 | ENCRYPTED_FLAG).to_be_bytes(),
+            Protocol::Rtcp => (index as u32).to_be_bytes(),
         }
     }
 
-    /// The associated data of GCM (RFC 7714 sections 8.2 and 9.2).
-    fn associated<'b>(&self, word: [u8; 4], room: &'b mut [u8; RTCP_HEADER_LEN + 4]) -> &'b [u8]
+    /// The associated data of GCM (RFC 7714 sections 8.2, 9.2 and 9.3).
+    fn associated<'b>(
+        &self,
+        word: [u8; 4],
+        room: &'b mut [u8; RTCP_HEADER_LEN + 4],
+    ) -> Cow<'b, [u8]>
     where
         'a: 'b,
     {
         if self.protocol == Protocol::Rtp {
-            return self.header;
+            return Cow::Borrowed(self.header);
+        }
+        if !self.is_encrypted {
+            return Cow::Owned([self.header, &word].concat());
         }
         room[..RTCP_HEADER_LEN].copy_from_slice(self.header);
         room[RTCP_HEADER_LEN..].copy_from_slice(&word);
-        room
+        Cow::Borrowed(room)
     }
 }
 
 impl Ciphers {
     pub fn new(key: MasterKey) -> Self {
-        let suite = key.suite;
         let derivation = Derivation::new(&key);
-        let cipher = |label| {
-            let aes = Aes::new(&derivation.output(label)[..suite.key_len()]);
-            let authentication = derivation.output(label + 1);
-            let salt = derivation.output(label + 2);
-            Cipher::new(suite, aes, &authentication[..20], &salt[..suite.salt_len()])
-        };
+        let [rtp, rtcp] =
+            [Protocol::Rtp, Protocol::Rtcp].map(|it| derivation.cipher(key.suite, it));
         let fingerprint = number(&derivation.output(FINGERPRINT_LABEL)[..8]) as u64;
-        Self { rtp: cipher(RTP_LABEL), rtcp: cipher(RTCP_LABEL), fingerprint, key }
+        let further = key.options.further.iter().cloned().map(Self::new).collect();
+        Self { key, rtp, rtcp, fingerprint, further }
     }
 
     pub fn key(&self) -> &MasterKey {
@@ -152,7 +169,10 @@ impl Ciphers {
         if index >> index_bits != 0 {
             return None;
         }
-        let framed = Framed::read(protocol, packet)?;
+        let mut framed = Framed::read(protocol, packet)?;
+        if protocol == Protocol::Rtcp && self.key.options.has_plain_rtcp {
+            framed = framed.in_clear(framed.rest.len());
+        }
         let tag_len = self.key.suite.tag_len(protocol);
         let sealed = buffer.get_mut(..packet.len() + index_len + tag_len)?;
         let (body, trailer) = sealed.split_at_mut(packet.len());
@@ -170,7 +190,7 @@ impl Ciphers {
             Mode::Gcm(gcm) => {
                 let mut room = [0; _];
                 let associated = framed.associated(word, &mut room);
-                let tag = gcm.encrypt_inout_detached(&gcm_nonce(nonce), associated, rest.into());
+                let tag = gcm.encrypt_inout_detached(&gcm_nonce(nonce), &associated, rest.into());
                 trailer[..tag_len].copy_from_slice(&tag.ok()?);
                 trailer[tag_len..].copy_from_slice(&word[..index_len]);
             }
@@ -178,22 +198,29 @@ impl Ciphers {
         Some(sealed)
     }
 
-    /// The index that an SRTCP packet names. A packet that says that it is not encrypted has none (invariant E1).
+    /// The index that an SRTCP packet names. A packet that says that it is not encrypted has none, unless that was
+    /// agreed (invariant E1).
     pub(super) fn rtcp_index(&self, packet: &Framed<'_>) -> Option<u64> {
         let word = u32::from_be_bytes(self.parts(packet)?.index.try_into().ok()?);
-        word.checked_sub(ENCRYPTED_FLAG).map(u64::from)
+        let in_clear = self.key.options.has_plain_rtcp.then_some(word);
+        word.checked_sub(ENCRYPTED_FLAG).or(in_clear).map(u64::from)
     }
 
     /// Decrypts a packet into `buffer` if it is authentic under this index, and returns its length.
     pub(super) fn open(&self, packet: &Framed<'_>, index: u64, buffer: &mut [u8]) -> Option<usize> {
-        let Parts { encrypted, mki, tag, .. } = self.parts(packet)?;
-        if mki != self.key.mki {
-            return None;
+        let Parts { mut encrypted, index: named_index, mki, tag } = self.parts(packet)?;
+        let named = [self].into_iter().chain(&self.further).find(|it| it.key.mki == mki)?;
+        let mut packet = *packet;
+        if named_index.first().is_some_and(|byte| byte >> 7 == 0) {
+            (packet, encrypted) = (packet.in_clear(encrypted.len()), &[]);
         }
         let len = packet.header.len() + encrypted.len();
         let (header, rest) = buffer.get_mut(..len)?.split_at_mut(packet.header.len());
         let rest = InOutBuf::new(encrypted, rest).ok()?;
-        let (cipher, word) = (self.of(packet.protocol), packet.index_word(index));
+        let derived =
+            named.derived_anew(packet.protocol, index, self.key.options.derivation_rate_log2);
+        let cipher = derived.as_ref().unwrap_or(named.of(packet.protocol));
+        let word = packet.index_word(index);
         let nonce = cipher.nonce(packet.ssrc, index);
         match &cipher.mode {
             Mode::Counter(aes, mac) => {
@@ -205,7 +232,7 @@ impl Ciphers {
                 let mut room = [0; _];
                 let associated = packet.associated(word, &mut room);
                 let tag = tag.try_into().ok()?;
-                gcm.decrypt_inout_detached(&gcm_nonce(nonce), associated, rest, tag).ok()?;
+                gcm.decrypt_inout_detached(&gcm_nonce(nonce), &associated, rest, tag).ok()?;
             }
         }
         header.copy_from_slice(packet.header);
@@ -228,6 +255,18 @@ impl Ciphers {
             (tag, mki, index) = (cut(tag_len)?, cut(mki_len)?, cut(index_len)?);
         }
         Some(Parts { encrypted, index, mki, tag })
+    }
+
+    /// The session keys for this index, if a sender with this rate has left its first ones. Hardly any does, so they are
+    /// not kept.
+    fn derived_anew(&self, protocol: Protocol, index: u64, rate_log2: u8) -> Option<Cipher> {
+        let round = index >> rate_log2;
+        if rate_log2 == 0 || round == 0 {
+            return None;
+        }
+        let mut derivation = Derivation::new(&self.key);
+        derivation.salt ^= u128::from(round);
+        Some(derivation.cipher(self.key.suite, protocol))
     }
 
     fn of(&self, protocol: Protocol) -> &Cipher {
@@ -255,7 +294,7 @@ impl Cipher {
     }
 }
 
-/// The key derivation of RFC 3711 section 4.3, done once for a master key.
+/// The key derivation of RFC 3711 section 4.3.
 struct Derivation {
     aes: Aes,
     salt: u128,
@@ -266,6 +305,13 @@ impl Derivation {
         // The shorter salt of GCM is followed by zeros here, as libsrtp has it.
         let (key, salt) = master.key_and_salt.split_at(master.suite.key_len());
         Self { aes: Aes::new(key), salt: number(&salt[..14]) }
+    }
+
+    fn cipher(&self, suite: Suite, protocol: Protocol) -> Cipher {
+        let label = if protocol == Protocol::Rtp { RTP_LABEL } else { RTCP_LABEL };
+        let aes = Aes::new(&self.output(label)[..suite.key_len()]);
+        let (authentication, salt) = (self.output(label + 1), self.output(label + 2));
+        Cipher::new(suite, aes, &authentication[..20], &salt[..suite.salt_len()])
     }
 
     /// Enough for the longest key. A shorter one is its beginning.
@@ -317,6 +363,7 @@ fn number(bytes: &[u8]) -> u128 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::srtp::KeyOptions;
 
     fn hex(text: &str) -> Vec<u8> {
         let digits: Vec<_> = text.chars().filter_map(|digit| digit.to_digit(16)).collect();
@@ -425,6 +472,53 @@ mod tests {
                 let len = ciphers.open(&framed, index, &mut buffer).expect("authentic");
                 assert_eq!(buffer[..len], clear[..]);
             }
+        }
+    }
+
+    // Goal: where RTCP stays in clear, it is still authenticated, and nobody else's key takes such a packet.
+    #[test]
+    fn plain_rtcp_is_authenticated() {
+        let (rtcp, mut buffer) = (hex("81c80001 4d617273 4e545031"), [0; 100]);
+        for suite in Suite::ALL {
+            let key =
+                MasterKey::new(suite, &vec![7; suite.key_and_salt_len()], &[]).expect("a key");
+            let options = KeyOptions { has_plain_rtcp: true, ..KeyOptions::default() };
+            let plain = Ciphers::new(key.clone().with_options(options).expect("legal"));
+            let mut sealed =
+                plain.seal(Protocol::Rtcp, 5, &rtcp, &mut buffer).expect("room").to_vec();
+            assert!(sealed.starts_with(&rtcp));
+            let framed = Framed::read(Protocol::Rtcp, &sealed).expect("a packet");
+            assert_eq!(
+                (plain.rtcp_index(&framed), Ciphers::new(key).rtcp_index(&framed)),
+                (Some(5), None)
+            );
+            assert_eq!(plain.open(&framed, 5, &mut buffer), Some(rtcp.len()));
+            sealed[9] ^= 1;
+            let framed = Framed::read(Protocol::Rtcp, &sealed).expect("a packet");
+            assert_eq!(plain.open(&framed, 5, &mut buffer), None);
+        }
+    }
+
+    // Goal: a packet is opened with the key that its MKI names, and with the session keys of its round of derivation.
+    #[test]
+    fn further_keys_and_rounds_are_followed() {
+        let key = |bytes: &[u8], mki: &[u8]| {
+            MasterKey::new(Suite::Aes128CmSha1_80, bytes, mki).expect("a key")
+        };
+        let further = vec![key(&[2; 30], &[2])];
+        let options = KeyOptions { further, derivation_rate_log2: 4, has_plain_rtcp: false };
+        let receiver = Ciphers::new(key(&[1; 30], &[1]).with_options(options).expect("legal"));
+        let (packet, mut buffer) = (hex("80000030 00000000 00000001 aabb"), [0; 100]);
+        // Packet 48 is of the third round, whose number goes into the end of the salt.
+        let mut third = [2; 30];
+        third[29] ^= 3;
+        for (bytes, mki, opens) in [(third, 2, true), (third, 1, false), ([2; 30], 2, false)] {
+            let sender = Ciphers::new(key(&bytes, &[]));
+            let mut sealed =
+                sender.seal(Protocol::Rtp, 48, &packet, &mut buffer).expect("room").to_vec();
+            sealed.insert(packet.len(), mki);
+            let framed = Framed::read(Protocol::Rtp, &sealed).expect("a packet");
+            assert_eq!(receiver.open(&framed, 48, &mut buffer).is_some(), opens);
         }
     }
 }

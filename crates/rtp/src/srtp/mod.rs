@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 use crate::{
     ids::LegId,
-    limits::{CONTINUED_LEGS_MAX, MKI_LEN_MAX},
+    limits::{CONTINUED_LEGS_MAX, FURTHER_KEYS_MAX, MKI_LEN_MAX},
 };
 
 pub use cipher::Ciphers;
@@ -24,6 +24,8 @@ pub use receiver::{OpenRefused, Receiver};
 pub const TRAILER_LEN_MAX: usize = 16 + 4;
 /// A key of 256 bits and a salt of 112.
 const KEY_AND_SALT_LEN_MAX: usize = 32 + 14;
+/// The highest rate of RFC 3711 section 4.3.1.
+const DERIVATION_RATE_LOG2_MAX: u8 = 24;
 
 /// How packets are encrypted and authenticated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +51,18 @@ pub struct MasterKey {
     suite: Suite,
     key_and_salt: Zeroizing<[u8; KEY_AND_SALT_LEN_MAX]>,
     mki: Vec<u8>,
+    options: KeyOptions,
+}
+
+/// What the `a=crypto` line of a key says besides (RFC 4568 sections 6.1 and 6.3).
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct KeyOptions {
+    /// Other keys to which the sender may change at any packet.
+    pub further: Vec<MasterKey>,
+    /// The sender derives new session keys after 2 to the power of this many packets. With 0 it never does.
+    pub derivation_rate_log2: u8,
+    /// RTCP is authenticated, and not encrypted.
+    pub has_plain_rtcp: bool,
 }
 
 /// Why bytes are no master key. It never shows them.
@@ -58,6 +72,12 @@ pub enum KeyInvalid {
     Length { len: usize, wanted: usize },
     #[error("mki is longer than {MKI_LEN_MAX} bytes; shorten it")]
     MkiLength,
+    #[error(
+        "further must have at most {FURTHER_KEYS_MAX} keys, with the first one's suite and length of mki"
+    )]
+    Further,
+    #[error("derivation_rate_log2 is above {DERIVATION_RATE_LOG2_MAX}; lower it")]
+    DerivationRate,
 }
 
 /// The keys of a leg, as far as they are known.
@@ -159,7 +179,23 @@ impl MasterKey {
         }
         let mut padded = Zeroizing::new([0; KEY_AND_SALT_LEN_MAX]);
         padded[..len].copy_from_slice(key_and_salt);
-        Ok(Self { suite, key_and_salt: padded, mki: mki.to_vec() })
+        Ok(Self { suite, key_and_salt: padded, mki: mki.to_vec(), options: KeyOptions::default() })
+    }
+
+    pub fn with_options(self, options: KeyOptions) -> Result<Self, KeyInvalid> {
+        let is_alike =
+            |other: &Self| (other.suite, other.mki.len()) == (self.suite, self.mki.len());
+        if options.further.len() > FURTHER_KEYS_MAX || !options.further.iter().all(is_alike) {
+            return Err(KeyInvalid::Further);
+        }
+        if options.derivation_rate_log2 > DERIVATION_RATE_LOG2_MAX {
+            return Err(KeyInvalid::DerivationRate);
+        }
+        Ok(Self { options, ..self })
+    }
+
+    pub fn options(&self) -> &KeyOptions {
+        &self.options
     }
 
     pub fn suite(&self) -> Suite {

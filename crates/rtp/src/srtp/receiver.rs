@@ -41,7 +41,7 @@ struct Keyed {
 }
 
 /// The windows of the sources that were heard last, the latest first.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Sources([Option<(Ssrc, Window)>; SRTP_SOURCES_MAX]);
 
 /// The indexes that one source has used (RFC 3711 section 3.3.2).
@@ -80,7 +80,10 @@ impl Receiver {
         if self.keys.get(1).is_none_or(|former| *former.ciphers.key() != key) {
             self.keys.truncate(1);
             self.keys.reserve_exact(1);
-            self.keys.push(Keyed { ciphers: Ciphers::new(key), sources: Default::default() });
+            // So does one that stays in a line with other keys.
+            let kept = self.keys.first().filter(|old| share_a_key(old.ciphers.key(), &key));
+            let sources = kept.map(|old| old.sources.clone()).unwrap_or_default();
+            self.keys.push(Keyed { ciphers: Ciphers::new(key), sources });
         }
         self.keys.reverse();
     }
@@ -106,10 +109,13 @@ impl Receiver {
         Ok(&buffer[..len])
     }
 
-    /// True when an RTP packet would be opened without a search. Nothing is noted.
-    pub(crate) fn would_open(&self, now: MonotonicTime, bytes: &[u8], buffer: &mut [u8]) -> bool {
-        Framed::read(Protocol::Rtp, bytes)
-            .is_some_and(|packet| self.find(now, &packet, 0, buffer).is_ok())
+    /// True when an RTP packet would be opened without a search, and is later than all others of its source. Nothing
+    /// is noted.
+    pub(crate) fn is_newest(&self, now: MonotonicTime, bytes: &[u8], buffer: &mut [u8]) -> bool {
+        let Some(packet) = Framed::read(Protocol::Rtp, bytes) else { return false };
+        self.find(now, &packet, 0, buffer).is_ok_and(|Found { key_at, index, .. }| {
+            index >= self.keys[key_at].sources[Protocol::Rtp as usize].window(packet.ssrc).highest
+        })
     }
 
     /// Tries the likely indexes of a packet under each key, and then `searched` more rollover counters.
@@ -152,6 +158,13 @@ impl Receiver {
         }
         Err(refused)
     }
+}
+
+fn share_a_key(one: &MasterKey, other: &MasterKey) -> bool {
+    fn all(first: &MasterKey) -> impl Iterator<Item = &[u8]> {
+        [first].into_iter().chain(&first.options().further).map(MasterKey::key_and_salt)
+    }
+    all(one).any(|key| all(other).any(|it| it == key))
 }
 
 impl Sources {

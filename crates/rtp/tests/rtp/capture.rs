@@ -78,7 +78,8 @@ impl Call {
             for (channel, audio) in
                 channels.iter_mut().zip(piece.audio.chunks(piece.samples as usize))
             {
-                channel[piece.start as usize..][..audio.len()].copy_from_slice(audio);
+                let both = channel[piece.start as usize..].iter_mut().zip(audio);
+                both.filter(|(_, byte)| **byte != SILENCE).for_each(|(to, byte)| *to = *byte);
             }
         }
         channels
@@ -272,5 +273,106 @@ fn a_jump_of_timestamps_costs_no_audio() {
         let is_whole = |number: &u8| said.windows(160).any(|frame| frame == [*number; 160]);
         let missing: Vec<u8> = (0..200).filter(|number| !is_whole(number)).collect();
         assert!(missing.is_empty(), "{jump_ms}: {missing:?}");
+    }
+}
+
+/// Plays frames with their times of arrival, in that order. Each sets the marker if a frame before it is left out.
+fn record(channel: usize, mut frames: Vec<(u64, u64, Vec<u8>)>, end_ms: u64) -> Vec<u8> {
+    let numbers: Vec<u64> = frames.iter().map(|(_, number, _)| *number).collect();
+    frames.sort_by_key(|(at_ms, number, _)| (*at_ms, *number));
+    let mut call = Call::new(recorded(CaptureState::Running, 1));
+    let mut frames = frames.into_iter().peekable();
+    for now in (0..end_ms).step_by(20) {
+        while let Some((at_ms, number, audio)) = frames.next_if(|(at_ms, ..)| *at_ms <= now) {
+            let sequence =
+                numbers.iter().position(|it| *it == number).expect("the number is listed") as u16;
+            let (timestamp, sink) = (number as u32 * 160, &mut call.out.sink());
+            let mut packet = match channel {
+                0 => phone_packet(0, 11, sequence, timestamp, &audio),
+                _ => peer_packet(AGENT, 0, 22, sequence, timestamp, &audio),
+            };
+            packet[1] |= if numbers.contains(&number.wrapping_sub(1)) { 0 } else { 0x80 };
+            let (at, session) = (ms(at_ms), &mut call.session);
+            let _verdict = match channel {
+                0 => session.handle_packet(at, Channel::Rtp, address(PHONE), &packet, sink),
+                _ => session.handle_peer_packet(at, Sender::Leg(leg(AGENT)), &packet, sink),
+            };
+        }
+        call.tick(now);
+    }
+    call.end(end_ms)[channel].clone()
+}
+
+// Goal: a network that holds packets back and then delivers all of them costs no frame, wherever the stall begins, and
+// the words keep their place in time.
+#[test]
+fn a_stall_costs_no_word() {
+    let spoken = || (0..20).chain(100..190);
+    let byte = |number: u64| (number % 100 + number / 100 * 128) as u8;
+    for channel in 0..2 {
+        for stalled_from in [0, 100, 110, 180] {
+            for stall_ms in [200, 300, 700, 1_500] {
+                let frame = |number: u64| {
+                    let held_until = stalled_from * 20 + stall_ms;
+                    let due_ms = number * 20 + 20;
+                    let at_ms = if number < stalled_from { due_ms } else { due_ms.max(held_until) };
+                    (at_ms, number, vec![byte(number); 160])
+                };
+                let audio = record(channel, spoken().map(frame).collect(), 6_000);
+                let case = format!("channel {channel}, {stall_ms} ms from frame {stalled_from}");
+                let place = |number| audio.windows(160).position(|it| it == [byte(number); 160]);
+                let missing: Vec<_> = spoken().filter(|it| place(*it).is_none()).collect();
+                assert!(missing.is_empty(), "{case}: {missing:?}");
+                assert!(place(160).unwrap().abs_diff(160 * 160) <= 160, "{case}");
+            }
+        }
+    }
+}
+
+// Goal: the 20 to 40 ms of a tone that a gateway lets through are in no recording, however late they come.
+#[test]
+fn a_late_key_is_left_out() {
+    let tone = |number: u64| -> Vec<u8> {
+        let wave = |hz: f32, at: u64| (at as f32 * hz * std::f32::consts::TAU / 8e3).sin() * 6e3;
+        let sample = |at| Codec::Pcmu.encode((wave(770.0, at) + wave(1_336.0, at)) as i16);
+        (number * 160..number * 160 + 160).map(sample).collect()
+    };
+    for (first, frames) in (45..56).flat_map(|first| [(first, 1), (first, 2)]) {
+        for (stalled_from, stall_ms) in [(0, 0), (first, 250), (first, 1_200), (first + 1, 1_200)] {
+            let frame = |number: u64| {
+                let held_until = if number < stalled_from { 0 } else { first * 20 + stall_ms };
+                let is_tone = (first..first + frames).contains(&number);
+                let audio = if is_tone { tone(number) } else { vec![0x55; 160] };
+                ((number * 20 + 20).max(held_until), number, audio)
+            };
+            let sent = (0..first + frames).chain(first + 6..150);
+            let said = record(0, sent.map(frame).collect(), 3_500);
+            let left = said.iter().filter(|byte| ![SILENCE, 0x55].contains(byte)).count();
+            assert_eq!(left, 0, "{frames} frames at {first}, {stall_ms} ms from {stalled_from}");
+        }
+    }
+}
+
+// Goal: what was said in a pause stays out, although the network holds it back until the pause has ended, or is ending.
+#[test]
+fn a_stall_brings_nothing_out_of_a_pause() {
+    const SECRET: u8 = 0x11;
+    for (resumed_ms, burst_ms, resumed_before) in [(6_500, 8_000, 50), (4_000, 4_000, 60)] {
+        let mut call = Call::new(recorded(CaptureState::Paused, 1));
+        for number in 0..600 {
+            let due_ms = number * 20 + 20;
+            if number == resumed_before {
+                let running = recorded(CaptureState::Running, 2);
+                call.session.describe(ms(resumed_ms), running).unwrap();
+            }
+            let at_ms = if number < 50 { due_ms } else { due_ms.max(burst_ms) };
+            let said = if due_ms <= resumed_ms { SECRET } else { 0x22 };
+            let _verdict = call.arrives(at_ms, 0, number, &[said; 160]);
+            if at_ms == due_ms {
+                call.tick(at_ms);
+            }
+        }
+        let [said, _] = call.end(12_500);
+        assert!(!said.contains(&SECRET) && said.contains(&0x22), "resumed at {resumed_ms} ms");
     }
 }

@@ -323,6 +323,7 @@ fn description_checks() {
 fn names(events: &[SessionEvent]) -> Vec<String> {
     let name = |event: &SessionEvent| match event {
         SessionEvent::Flowing { source } => format!("flowing {source}"),
+        SessionEvent::Unreadable { source } => format!("unreadable {source}"),
         SessionEvent::Refused { source } => format!("refused {source}"),
         SessionEvent::Stopped { silent_ms } => format!("stopped {silent_ms}"),
         SessionEvent::Dtmf(press) => format!("key {} {}", press.digit.as_char(), press.duration_ms),

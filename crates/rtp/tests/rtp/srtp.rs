@@ -151,15 +151,58 @@ fn junk_changes_nothing() {
     for from in [NAT, STRANGER] {
         for _ in 0..=PACKETS_BURST_MAX {
             let (verdict, record) = hear_from(&mut one, 0, from, &junk);
-            assert!(verdict != ACCEPTED && record.events.is_empty());
+            let is_warning =
+                |event: &SessionEvent| matches!(event, SessionEvent::Unreadable { .. });
+            assert!(verdict != ACCEPTED && record.events.iter().all(is_warning));
         }
     }
     assert_eq!(tick(&mut one, 0).rtp[0].0, address(PHONE));
     let (verdict, record) = hear_from(&mut one, 0, STRANGER, &good);
     assert_eq!(verdict, Verdict::Dropped(DropReason::Source));
-    assert!(matches!(record.events[..], [SessionEvent::Refused { .. }]));
+    assert!(record.events.is_empty());
     assert_eq!(hear_from(&mut one, 0, NAT, &good).0, ACCEPTED);
     assert_eq!(tick(&mut one, 20).rtp[0].0, address(NAT));
+}
+
+// Goal: a phone is heard and answered at an unknown address once its packet there is authentic and its newest, and the
+// old address has been silent for 200 ms. A known address takes the call back at once (M2).
+#[test]
+fn a_key_vouches_for_a_new_address() {
+    const ELSEWHERE: &str = "203.0.113.9:4000";
+    let mut one = session(ms(0), encrypted(SUITE));
+    for (at_ms, from, key_number, index, is_heard, target) in [
+        (0, PHONE, PHONES, 5, true, PHONE),
+        (199, ELSEWHERE, PHONES, 6, false, PHONE),
+        (220, ELSEWHERE, 9, 6, false, PHONE),
+        (240, ELSEWHERE, PHONES, 5, false, PHONE),
+        (260, ELSEWHERE, PHONES, 4, false, PHONE),
+        (280, ELSEWHERE, PHONES, 6, true, ELSEWHERE),
+        (300, "203.0.113.10:4000", PHONES, 7, false, ELSEWHERE),
+        (320, "192.0.2.10:4999", PHONES, 7, true, PHONE),
+        // A copy overtakes the first packet after a silence. The original shows that the phone has not moved.
+        (600, ELSEWHERE, PHONES, 8, true, ELSEWHERE),
+        (620, PHONE, PHONES, 8, false, PHONE),
+        (640, ELSEWHERE, PHONES, 9, false, PHONE),
+        (660, PHONE, PHONES, 9, true, PHONE),
+    ] {
+        let (verdict, _) =
+            hear_from(&mut one, at_ms, from, &audio(key(SUITE, key_number), 7, index));
+        assert_eq!(verdict == ACCEPTED, is_heard, "at {at_ms} ms");
+        assert_eq!(tick(&mut one, at_ms).rtp.last().unwrap().0, address(target), "at {at_ms} ms");
+    }
+}
+
+// Goal: the owner is told once when two seconds of packets have all failed, and not of junk between good ones.
+#[test]
+fn a_leg_that_cannot_be_read_says_so() {
+    let mut one = session(ms(0), encrypted(SUITE));
+    let warned_at = |index: &u64| {
+        let number = if index.is_multiple_of(100) && *index <= 200 { PHONES } else { 9 };
+        let (_, record) =
+            hear_from(&mut one, index * 20, PHONE, &audio(key(SUITE, number), 7, *index));
+        record.events.iter().any(|event| matches!(event, SessionEvent::Unreadable { .. }))
+    };
+    assert_eq!((0..600).filter(warned_at).collect::<Vec<_>>(), [300]);
 }
 
 // Goal: an unknown or stale rollover counter is found at once, and within seconds when junk uses up the searches.

@@ -27,7 +27,7 @@ pub use local::{LocalDescription, Origin, SdpVersionBlock, VersionsExhausted};
 pub use multipart::{location_parts, sdp_part, with_parts};
 pub use negotiate::{
     AddressFamily, AnswerError, Capabilities, CodecOrder, DescribeError, LocalMedia, Negotiated,
-    NegotiationError, OFFERED_EVENTS, OfferedMedia, Srtp, Support, SupportedCodec, accept_answer,
-    answer, negotiate, offer,
+    NegotiationError, OFFERED_EVENTS, OfferedMedia, OtherStreams, Srtp, Support, SupportedCodec,
+    accept_answer, answer, negotiate, offer,
 };
-pub use sdes::{CryptoLine, MasterKey, Suite, without_keys};
+pub use sdes::{CryptoLine, MasterKey, Spelling, Suite, with_secure_profile, without_keys};

@@ -136,6 +136,16 @@ pub struct LocalMedia {
     pub crypto: Vec<CryptoLine>,
     /// What we want to do: sendrecv in talk, sendonly or inactive to hold.
     pub direction: Direction,
+    /// For an offer in a session that another node has agreed on.
+    pub other_streams: OtherStreams,
+}
+
+/// The streams of a session that we have refused, which every later offer repeats in their places (RFC 3264 section 8).
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct OtherStreams {
+    /// Those before our audio.
+    pub before: Vec<StreamLine>,
+    pub after: Vec<StreamLine>,
 }
 
 /// What both sides have agreed on.
@@ -162,6 +172,16 @@ pub struct Negotiated {
     streams: Vec<StreamLine>,
 }
 
+impl Negotiated {
+    pub fn other_streams(&self) -> OtherStreams {
+        let (streams, index) = (self.streams.iter(), self.remote.index);
+        OtherStreams {
+            before: streams.clone().take(index).cloned().collect(),
+            after: streams.skip(index + 1).cloned().collect(),
+        }
+    }
+}
+
 /// Why an offer is refused: the 488, in words for its Warning or Reason.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NegotiationError {
@@ -183,7 +203,9 @@ pub enum NegotiationError {
     #[error("no codec of the offer is supported: answer 488")]
     NoCodec,
     /// SRTP is needed, and the offer has no key that we can use.
-    #[error("the audio must be encrypted, and the offer has no usable a=crypto line: answer 488")]
+    #[error(
+        "the audio must be encrypted, and no a=crypto line of the offer has a known suite and a whole key, without a parameter that leaves the audio unprotected: answer 488"
+    )]
     NoCrypto,
 }
 
@@ -328,16 +350,10 @@ pub fn offer(
     push_flags(&mut media, offered.direction, offered.rtcp_mux, local);
     push_ptime(&mut media, offered.ptime_ms);
     let mut session = empty_session(local.address);
-    // RFC 3264 section 8: the number of streams never shrinks; those once refused stay refused.
-    let index = agreed.map_or(0, |agreed| agreed.remote.index);
-    let streams = agreed.map(|agreed| agreed.streams.as_slice()).unwrap_or_default();
-    for stream in streams.iter().take(index) {
-        session.medias.push(refused(stream));
-    }
+    let others = agreed.map_or_else(|| local.other_streams.clone(), Negotiated::other_streams);
+    session.medias.extend(others.before.iter().map(refused));
     session.medias.push(media);
-    for stream in streams.iter().skip(index + 1) {
-        session.medias.push(refused(stream));
-    }
+    session.medias.extend(others.after.iter().map(refused));
     Ok((description.stamp(session)?, offered))
 }
 
@@ -459,7 +475,7 @@ fn choose_crypto(
         return None;
     }
     let usable = audio.crypto.iter().filter(|line| suites.contains(&line.key.suite));
-    usable.min_by_key(|line| line.has_plain_rtcp).cloned()
+    usable.min_by_key(|line| (line.key.has_plain_rtcp, line.spelling)).cloned()
 }
 
 fn needs_key(profile: Profile, capabilities: &Capabilities) -> bool {

@@ -21,7 +21,8 @@ fn audio(media: &str) -> AudioMedia {
 
 fn local(direction: Direction) -> LocalMedia {
     let address: IpAddr = "198.51.100.9".parse().unwrap();
-    LocalMedia { address, port: 30_000, rtcp_port: None, crypto: Vec::new(), direction }
+    let (crypto, other_streams) = (Vec::new(), Default::default());
+    LocalMedia { address, port: 30_000, rtcp_port: None, crypto, direction, other_streams }
 }
 
 fn description() -> LocalDescription {
@@ -280,7 +281,7 @@ fn answers_to_encrypted_offers() {
         let capabilities = Capabilities { srtp, ..Capabilities::default() };
         let key = MasterKey::random(Suite::AesCm128Sha80, &mut crate::prng::Prng::from_number(1));
         let local = LocalMedia {
-            crypto: vec![CryptoLine { tag: 1, key, has_plain_rtcp: false }],
+            crypto: vec![CryptoLine { tag: 1, key, spelling: super::Spelling::Standard }],
             ..local(Direction::SendRecv)
         };
         let (_, offered) = offer(&capabilities, None, &local, &mut description()).unwrap();

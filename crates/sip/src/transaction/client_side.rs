@@ -2,7 +2,7 @@
 
 use super::build::{ack_for_failure, build_cancel};
 use super::client::{self, Client};
-use super::flow::{ConnectionId, Flow, Hop};
+use super::flow::{Addressee, ConnectionId, Flow, Hop};
 use super::invite_client::{self, InviteClient};
 use super::key::ClientKey;
 use super::layer::{RunningTimers, TransactionLayer};
@@ -36,6 +36,7 @@ struct ClientEntry {
     flow: Flow,
     reconnect: Option<SocketAddr>,
     passes_gate: bool,
+    addressee: Option<Addressee>,
     /// `None` after the final response: from then on the transaction only absorbs copies.
     request: Option<Box<Unanswered>>,
     ack: Option<Bytes>,
@@ -91,6 +92,7 @@ struct NewClient {
     flow: Flow,
     reconnect: Option<SocketAddr>,
     passes_gate: bool,
+    addressee: Option<Addressee>,
     owner: Owner,
     reporting: Reporting,
 }
@@ -198,6 +200,7 @@ impl TransactionLayer {
             flow: hop.flow,
             reconnect: hop.reconnect,
             passes_gate: hop.passes_gate,
+            addressee: hop.addressee.clone(),
             owner,
             reporting: Reporting::ToCore,
         });
@@ -248,8 +251,14 @@ impl TransactionLayer {
             self.counters.withheld += 1;
             return Sent::Withheld;
         }
-        let (flow, bytes) = (hop.flow, ack.clone());
-        self.transmit(Transmit { flow, reconnect: hop.reconnect, bytes, transaction: None });
+        let (flow, addressee, bytes) = (hop.flow, hop.addressee.clone(), ack.clone());
+        self.transmit(Transmit {
+            flow,
+            reconnect: hop.reconnect,
+            addressee,
+            bytes,
+            transaction: None,
+        });
         Sent::Yes
     }
 
@@ -372,6 +381,7 @@ impl TransactionLayer {
             flow,
             reconnect,
             passes_gate: hop.passes_gate,
+            addressee: hop.addressee.clone(),
             owner,
             reporting,
         });
@@ -407,6 +417,7 @@ impl TransactionLayer {
             flow: new.flow,
             reconnect: new.reconnect,
             passes_gate: new.passes_gate,
+            addressee: new.addressee,
             request: Some(Box::new(Unanswered {
                 skeleton: new.request.skeleton(),
                 bytes: new.bytes,
@@ -522,10 +533,10 @@ impl TransactionLayer {
                 entry.request.as_ref().map(|request| request.bytes.clone())
             }
         };
-        let (flow, reconnect) = (entry.flow, entry.reconnect);
+        let (flow, reconnect, addressee) = (entry.flow, entry.reconnect, entry.addressee.clone());
         let transaction = Some(TransactionId::Client(tx));
         if let Some(bytes) = bytes {
-            self.transmit(Transmit { flow, reconnect, bytes, transaction });
+            self.transmit(Transmit { flow, reconnect, addressee, bytes, transaction });
         }
     }
 
@@ -559,8 +570,9 @@ impl TransactionLayer {
         let Some(request) = entry.request.as_ref() else { return };
         entry.cancel = CancelState::Sent;
         let cancel = build_cancel(&request.skeleton, reasons);
-        let (hop, owner) =
-            (Hop { passes_gate: entry.passes_gate, ..Hop::from_flow(entry.flow) }, entry.owner);
+        let (passes_gate, addressee, owner) =
+            (entry.passes_gate, entry.addressee.clone(), entry.owner);
+        let hop = Hop { passes_gate, addressee, ..Hop::from_flow(entry.flow) };
         let actions = machine.step(invite_client::Input::CancelSent, &self.config.timers);
         self.run_client(now, tx, actions, None);
         // The table may be full, or the core may have sent a CANCEL with this branch by itself: then the

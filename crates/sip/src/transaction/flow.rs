@@ -5,6 +5,7 @@ use crate::message::{BRANCH_COOKIE, Host, Rport, Via};
 use crate::prng::Prng;
 use crate::text::SipText;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 /// How a message travels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,6 +76,11 @@ impl Flow {
     }
 }
 
+/// Whom a request over TLS is for, where one address may serve several domains. A connection that was made for one must
+/// not carry the requests for another (RFC 5923 section 9.3). The name is opaque to this crate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Addressee(pub Arc<str>);
+
 /// Where a request goes and what its Via says about us.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hop {
@@ -87,6 +93,7 @@ pub struct Hop {
     pub reconnect: Option<SocketAddr>,
     /// Its requests leave although the gate is held, and outlive a fencing. For emergency calls.
     pub passes_gate: bool,
+    pub addressee: Option<Addressee>,
 }
 
 impl Hop {
@@ -98,6 +105,7 @@ impl Hop {
             sent_by_port: Some(flow.local.port()),
             reconnect: None,
             passes_gate: false,
+            addressee: None,
         }
     }
 

@@ -33,7 +33,7 @@ mod timers;
 
 pub use build::build_cancel;
 pub use flow::{
-    ConnectionId, Flow, Hop, ReplyRoute, SymmetricResponses, Transport, fits_datagram,
+    Addressee, ConnectionId, Flow, Hop, ReplyRoute, SymmetricResponses, Transport, fits_datagram,
     fresh_branch, is_behind_nat,
 };
 pub use layer::{LayerConfig, TransactionLayer};

@@ -1,6 +1,6 @@
 //! The layer's inputs and outputs other than messages: identifiers, events, transmissions, errors.
 
-use super::flow::{Flow, ReplyRoute};
+use super::flow::{Addressee, Flow, ReplyRoute};
 use crate::message::{Request, Response};
 use crate::text::SipText;
 use bytes::Bytes;
@@ -54,6 +54,7 @@ pub struct Transmit {
     pub flow: Flow,
     /// For a message on a stream whose connection is gone: open one to this address.
     pub reconnect: Option<SocketAddr>,
+    pub addressee: Option<Addressee>,
     /// The message.
     pub bytes: Bytes,
     /// Whose message it is: tell [`super::TransactionLayer::handle_transmit_failed`] when it could not
@@ -63,7 +64,13 @@ pub struct Transmit {
 
 impl Transmit {
     pub(crate) fn reply(route: &ReplyRoute, bytes: Bytes, tx: Option<TransactionId>) -> Self {
-        Self { flow: route.flow, reconnect: route.reconnect, bytes, transaction: tx }
+        Self {
+            flow: route.flow,
+            reconnect: route.reconnect,
+            addressee: None,
+            bytes,
+            transaction: tx,
+        }
     }
 }
 

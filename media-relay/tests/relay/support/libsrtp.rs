@@ -34,7 +34,12 @@ impl Libsrtp {
         let [ours, phones] = [&[], mki].map(|mki| {
             let mut key = vec![0; len];
             getrandom::fill(&mut key).expect("random bytes");
-            SrtpKey { suite: suite.into(), key: key.into(), mki: mki.to_vec().into() }
+            SrtpKey {
+                suite: suite.into(),
+                key: key.into(),
+                mki: mki.to_vec().into(),
+                ..SrtpKey::default()
+            }
         });
         let mut command = Command::new("/usr/bin/python3");
         command.args(["-c", include_str!("libsrtp.py"), name]);

@@ -64,6 +64,9 @@ pub struct Features {
     /// Voicemail goes to the nodes' stores, and not through the log.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stores_voicemail: bool,
+    /// Callers offer video beside their audio.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub video: bool,
     /// The nodes whose sites serve alone when they are cut off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub serve_alone: Vec<u64>,

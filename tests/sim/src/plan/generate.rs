@@ -151,6 +151,7 @@ fn features(chance: &mut Chance) -> Features {
         calling: false,
         register: false,
         stores_voicemail: false,
+        video: false,
         serve_alone: Vec::new(),
     }
 }

@@ -8,10 +8,16 @@ use tandem_cluster::{
     recording::monitoring::{SUPERVISE_CODE, SupervisorRequest},
     visits::VisitState,
 };
-use tandem_routing::{entity::ContactState, settings::Kind};
+use tandem_routing::{
+    command::{Command as QueueCommand, NumberSpec, QueueSpec},
+    entity::ContactState,
+    settings::Kind,
+    time::Millis,
+};
 
 use super::{
-    AGENTS, Action, CALLERS, NODES, Plan, Step, conversations,
+    AGENTS, Action, CALLERS, NODES, Plan, Step,
+    conversations::{self, Means, Wish},
     flows::{self, Blow, Happening, Typed},
     generate::pick,
     perform::PATIENCE,
@@ -19,9 +25,11 @@ use super::{
 };
 use crate::world::{
     World,
-    log::name,
+    center::NUMBER,
+    log::{TENANT, name},
     net::Chance,
     oversight::{COLLECT_FLOW, DECLINE_KEY, unconfirmed},
+    recording_rules::{SECOND_KEEP_DAYS, SECOND_QUEUE, SecondQueue},
 };
 
 /// Seeds from here on give plans with recordings and supervisors.
@@ -29,6 +37,9 @@ pub const FIRST_SEED: u64 = 500_000_000_000;
 
 /// Of the ordinary plan, to which each step adds several.
 const STEPS_MAX: usize = 60;
+
+/// It leads to the second queue.
+const SECOND_NUMBER: &str = "300";
 
 const PAY: &str = r#"
     {"name": "card", "collect": ["enter-pin"], "secret": true, "digits_min": 6, "digits_max": 6, "otherwise": "back"},
@@ -41,6 +52,9 @@ pub struct Rules {
     pub on_request: bool,
     /// Callers hear a notice, and can decline.
     pub has_notice: bool,
+    /// A second queue with other rules, to which agents transfer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second: Option<SecondQueue>,
 }
 
 /// What happens to a conversation.
@@ -63,7 +77,7 @@ pub enum Deed {
     Strikes(Blow),
 }
 
-pub(super) fn build(world: &mut World, Rules { on_request, has_notice }: Rules) {
+pub(super) fn build(world: &mut World, Rules { on_request, has_notice, second }: Rules) {
     let record = if on_request { "on-request" } else { "always" };
     world.configure(
         Kind::Queue,
@@ -79,8 +93,64 @@ pub(super) fn build(world: &mut World, Rules { on_request, has_notice }: Rules) 
     for agent in AGENTS {
         world.configure(Kind::Agent, agent, r#"{"may_supervise": true}"#);
     }
+    if let Some(second) = second {
+        build_second_queue(world, second);
+    }
     (world.checks.oversight.records_all, world.checks.visits.secret_digits) =
         (!on_request, flows::PIN);
+}
+
+fn build_second_queue(world: &mut World, second: SecondQueue) {
+    world.put_queue(QueueSpec { wrap_up: Millis(0), ..QueueSpec::named(name(SECOND_QUEUE)) });
+    let requirement = "anybody".parse().expect("a literal requirement");
+    let number = NumberSpec {
+        number: name(SECOND_NUMBER),
+        queue: name(SECOND_QUEUE),
+        requirement,
+        priority: 0,
+    };
+    world.queue(QueueCommand::PutNumber { tenant: TENANT, number }).expect("the machine takes it");
+    let rules = if second.forbids {
+        r#"{"record_forbidden": true}"#.to_owned()
+    } else {
+        format!(r#"{{"record": "on-request", "record_keep_days": {SECOND_KEEP_DAYS}}}"#)
+    };
+    world.configure(Kind::Queue, SECOND_QUEUE, &rules);
+    for queue in ["sales", SECOND_QUEUE].into_iter().filter(|_| second.has_private_hold) {
+        world.configure(Kind::Queue, queue, r#"{"record_private_hold": true}"#);
+    }
+    for agent in AGENTS {
+        world.configure(
+            Kind::Agent,
+            agent,
+            &format!(r#"{{"queues": ["sales", "{SECOND_QUEUE}"]}}"#),
+        );
+    }
+    world.checks.rules.second = Some(second);
+}
+
+/// Has agents take their callers to a second queue and back, and hold them.
+fn add_second_queue(plan: &mut Plan) {
+    let mut chance = Chance::new(plan.seed.rotate_left(37));
+    let second =
+        SecondQueue { forbids: chance.per_mille(500), has_private_hold: chance.per_mille(500) };
+    plan.features.recording.iter_mut().for_each(|rules| rules.second = Some(second));
+    for step in std::mem::take(&mut plan.steps) {
+        plan.steps.push(step);
+        if chance.per_mille(800) {
+            continue;
+        }
+        let (which, to) =
+            (chance.below(4), pick(&mut chance, &[SECOND_NUMBER, SECOND_NUMBER, NUMBER]));
+        let wishes = match chance.below(4) {
+            0 => vec![Wish::Hold],
+            1 => vec![Wish::Consult(to.to_owned()), Wish::Join, Wish::Complete],
+            _ => vec![Wish::Transfer(to.to_owned())],
+        };
+        let step =
+            |wish| Step { after: 2_500, action: Action::Wish { which, wish, by: Means::Keys } };
+        plan.steps.extend(wishes.into_iter().map(step));
+    }
 }
 
 /// Puts such deeds between the steps of a plan with conversations, or with flows too.
@@ -89,8 +159,11 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     plan.steps.truncate(STEPS_MAX);
     let add = if plan.seed.is_multiple_of(3) { flows::add_to } else { conversations::add_to };
     let (mut plan, wishes_per_mille) = (add(plan), pick(&mut chance, &[0, 200, 700]));
-    plan.features.recording =
-        Some(Rules { on_request: chance.per_mille(200), has_notice: chance.per_mille(400) });
+    plan.features.recording = Some(Rules {
+        on_request: chance.per_mille(200),
+        has_notice: chance.per_mille(400),
+        second: None,
+    });
     plan.steps.retain(|step| {
         !matches!(step.action, Action::Wish { .. }) || chance.per_mille(wishes_per_mille)
     });
@@ -99,6 +172,10 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
         if chance.per_mille(500) {
             plan.steps.extend(deeds(&mut chance));
         }
+    }
+    // The last release knows neither of its settings.
+    if plan.seed % 3 == 1 && plan.features.upgraded_after.is_none() {
+        add_second_queue(&mut plan);
     }
     plan
 }

@@ -223,6 +223,7 @@ fn build(seed: u64, features: &Features) -> World {
         world.add_caller(caller, 1 + at as u64 % NODES);
         let carrier = world.ua(caller);
         carrier.behind = features.carriers_know_one_site.then_some(carrier.proxy);
+        carrier.offers_video = features.video;
     }
     if features.encrypted {
         super::encryption::build(&mut world, features);

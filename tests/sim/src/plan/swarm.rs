@@ -19,6 +19,7 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     let mut chance = Chance::new(plan.seed.rotate_left(23));
     let drawn: Vec<Feature> = Feature::ALL.into_iter().filter(|_| chance.per_mille(500)).collect();
     plan.steps.truncate(STEPS_MAX);
+    plan.features.video = plan.seed % 4 == 1;
     drawn.iter().for_each(|feature| prepare(*feature, &mut plan, &mut chance));
     let (callers, plain) = (&CALLERS[..plan.features.callers], std::mem::take(&mut plan.steps));
     let (plain_count, faults_per_mille) = (plain.len().max(1), pick(&mut chance, &[0, 300, 1_000]));
@@ -83,11 +84,16 @@ fn prepare(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
             plan.features.recording = Some(Rules {
                 on_request: chance.per_mille(200),
                 has_notice: chance.per_mille(400),
+                second: None,
             });
         }
         Feature::Supervisor => {
             conversations::equip(plan);
-            plan.features.recording.get_or_insert(Rules { on_request: true, has_notice: false });
+            plan.features.recording.get_or_insert(Rules {
+                on_request: true,
+                has_notice: false,
+                second: None,
+            });
         }
         Feature::Outgoing | Feature::Emergency => {
             conversations::equip(plan);

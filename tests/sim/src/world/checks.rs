@@ -17,6 +17,7 @@
 //! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
 //! | an encrypted leg never goes on in clear (E1), and repeats no numbers under one key (E2) | [`super::srtp`] |
 //! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
+//! | each recorded second has the rules of its queue (V3) | [`super::recording_rules`] |
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
 //! | no caller is served by both sides of a partition (I1), and a merge counts each contact once (I2) | [`super::alone::judge`] |
 //! | an emergency call needs neither log nor lease (S5) | [`super::emergency`] |
@@ -65,6 +66,7 @@ pub struct Checks {
     pub srtp: super::srtp::Judge,
     /// The judges of recordings and supervisors.
     pub oversight: oversight::Judge,
+    pub rules: super::recording_rules::Judge,
     /// The judges of outgoing calls.
     pub calling: calling::Judge,
     /// The judges of sites that serve alone.
@@ -259,6 +261,7 @@ pub fn after_apply(world: &mut World) {
     old_calls.retain(|leg| machine.legs().contains(leg));
     wrong.extend(conversations::after_entry(machine, old_calls.is_empty()));
     wrong.extend(world.checks.oversight.after_entry(world.now, machine));
+    wrong.extend(world.checks.rules.after_entry(machine));
     wrong.extend(world.checks.calling.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);

@@ -29,6 +29,13 @@ impl World {
             let input = Input::Media { ticket, reply: MediaReply::Unreachable };
             return self.at(after, Ev::Node { node, process, input: NodeInput::Plain(input) });
         }
+        if let MediaOperation::Remove { leg, epoch } = request.what
+            && let Some(session) = relay.sessions.get_mut(&leg).filter(|it| it.spec.epoch <= epoch)
+            && session.player.close(now)
+        {
+            self.report_kept(index, leg);
+        }
+        let relay = &mut self.relays[index];
         let (reply, stream) = relay.carry_out(now, (node, process), &request.what);
         let (name, incarnation) = (relay.record.id.to_string(), relay.incarnation);
         let (leaving, mut drawn) = (relay.leaving, None);

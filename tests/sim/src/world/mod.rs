@@ -25,6 +25,7 @@ pub mod node;
 pub mod oversight;
 pub mod pairs;
 pub mod playing;
+pub mod recording_rules;
 pub mod relays;
 pub mod replica;
 mod shell;

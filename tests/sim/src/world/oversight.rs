@@ -187,12 +187,12 @@ impl Judge {
 
 /// A session with the relay that has it. A leg can have several, of which its owner knows only one.
 #[derive(Clone, Copy)]
-struct Place<'a> {
+pub(super) struct Place<'a> {
     relay: &'a Relay,
     session: &'a Session,
 }
 
-fn places(world: &World) -> impl Iterator<Item = Place<'_>> {
+pub(super) fn places(world: &World) -> impl Iterator<Item = Place<'_>> {
     world
         .relays
         .iter()
@@ -200,15 +200,19 @@ fn places(world: &World) -> impl Iterator<Item = Place<'_>> {
 }
 
 impl<'a> Place<'a> {
-    fn leg(self) -> LegId {
+    pub(super) fn leg(self) -> LegId {
         self.session.spec.leg
     }
 
-    fn oversight(self) -> Option<&'a MonitoringSpec> {
+    pub(super) fn oversight(self) -> Option<&'a MonitoringSpec> {
         self.session.spec.monitoring.as_deref()
     }
 
-    fn peers(self) -> &'a [Peer] {
+    pub(super) fn source(self) -> &'a Source {
+        &self.session.spec.source
+    }
+
+    pub(super) fn peers(self) -> &'a [Peer] {
         match &self.session.spec.source {
             Source::Peers(peers) => peers,
             _ => &[],
@@ -220,7 +224,7 @@ impl<'a> Place<'a> {
         world.uas.iter().any(|ua| ua.sends_to().contains(&socket))
     }
 
-    fn captures(self) -> bool {
+    pub(super) fn captures(self) -> bool {
         self.oversight().and_then(|it| it.capture.as_ref()).is_some_and(|it| !it.is_paused)
     }
 
@@ -236,6 +240,7 @@ impl<'a> Place<'a> {
 
 /// What holds at any time, whatever is cut off or behind.
 pub(super) fn at_any_time(world: &mut World) {
+    super::recording_rules::at_any_time(world);
     let mut confirmed_at = std::mem::take(&mut world.checks.oversight.confirmed_at);
     let (machine, widest) = (&world.log.machine, &world.checks.oversight.widest);
     let (mut wrong, mut reached) = (Vec::new(), Vec::new());
@@ -357,7 +362,9 @@ pub(super) fn at_relays(world: &World) -> Vec<String> {
 
         let capture = caller.oversight().and_then(|it| it.capture.as_ref());
         let is = capture.map(|it| (&it.keepers, it.is_paused));
-        let wanted = running(machine, id).map(|it| (&it.keepers, row.is_paused()));
+        let is_withheld =
+            row.is_paused() || world.checks.rules.withholds(machine, id, caller.source());
+        let wanted = running(machine, id).map(|it| (&it.keepers, is_withheld));
         wrong.extend(
             (is != wanted).then(|| format!("V1: {id} is captured as {is:?}, not {wanted:?}")),
         );
@@ -368,7 +375,7 @@ pub(super) fn at_relays(world: &World) -> Vec<String> {
     wrong
 }
 
-/// Compares who hears whom with the manual's table, for a call in which two people simply talk.
+/// Compares who hears whom with the manual's table, for a call in which an agent talks with their caller or holds them.
 fn supervised(
     world: &World,
     row: &CallMonitoring,
@@ -378,7 +385,8 @@ fn supervised(
     let (machine, id) = (&world.log.machine, row.contact);
     let is_two_way =
         |leg: &Leg| leg.media().is_some_and(|it| it.direction == MediaDirection::SendReceive);
-    if machine.conversations().get(&id).is_some_and(|row| row.stage != Stage::Talking)
+    let stage = machine.conversations().get(&id).map_or(&Stage::Talking, |row| &row.stage);
+    if !matches!(stage, Stage::Talking | Stage::Holding)
         || is_apart(machine, id)
         || !machine.legs_of(id).all(|leg| leg.phase == LegPhase::Active && is_two_way(leg))
     {
@@ -391,8 +399,14 @@ fn supervised(
     let own = place_of(world, machine.legs().get(&supervisor.leg)?)?;
     let has_joined = supervisor.mode == Mode::Join && !row.is_paused();
     let is = [caller.reaches(own), agent.reaches(own), own.reaches(caller), own.reaches(agent)];
-    let wanted =
-        [!row.is_paused(), has_joined, has_joined, has_joined || supervisor.mode == Mode::Whisper];
+    let whispers = supervisor.mode == Mode::Whisper;
+    let wanted = if *stage == Stage::Holding {
+        let talks = supervisor.mode != Mode::Listen && !row.is_paused();
+        let is_private = world.checks.rules.second.is_some_and(|it| it.has_private_hold);
+        [!row.is_paused() && !talks && !is_private, talks, false, talks || whispers]
+    } else {
+        [!row.is_paused(), has_joined, has_joined, has_joined || whispers]
+    };
     (is != wanted).then(|| {
         format!(
             "{supervisor:?} hears caller and agent, and is heard by them: {is:?}, not {wanted:?}"

@@ -106,6 +106,17 @@ impl Player {
         }
     }
 
+    /// The session ends. True when that gives the owner news.
+    pub(super) fn close(&mut self, now: u64) -> bool {
+        self.run(now);
+        let records = self.pieces.iter().any(|piece| matches!(piece, Piece::Record { .. }));
+        if records {
+            self.cut(now);
+            self.end = End::Reported;
+        }
+        records
+    }
+
     /// Does what is due up to `now`.
     pub(super) fn run(&mut self, now: u64) {
         if now < self.since {

@@ -260,7 +260,7 @@ impl Sdp {
         }
         text.extend(self.key.iter().map(|key| format!("a=crypto:1 {SUITE} inline:{key}\r\n")));
         text.push_str(&format!("a={}\r\n", self.direction));
-        text
+        text + &"m=video 0 RTP/AVP 96 97\r\n".repeat(self.streams - 1)
     }
 
     /// Everything but the `o=` line.

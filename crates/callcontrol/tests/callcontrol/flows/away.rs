@@ -154,6 +154,23 @@ fn a_message_is_left() {
     }
 }
 
+// Goal: a caller who hangs up behind their last word leaves as much as one who presses `#`.
+#[test]
+fn a_hang_up_loses_no_word() {
+    let [hung_up, pressed] = [true, false].map(|hangs_up| {
+        let mut world = speaking();
+        world.run(250);
+        if hangs_up {
+            world.ua(CAROL).hang_up();
+        } else {
+            world.keys("#");
+        }
+        world.expect(40_000, "the call is over", |w| w.legs() == 0);
+        message_reaches_an_agent(&mut world)
+    });
+    assert_eq!(hung_up, pressed);
+}
+
 // Goal: when the relay dies, what was said is kept, and the caller is asked to speak again.
 #[test]
 fn a_message_outlives_the_relay() {

@@ -3,12 +3,14 @@
 use tandem_routing::{
     command::Event,
     digest::row_hash,
-    entity::{Channel, Contact, ContactState, contact_bytes},
+    entity::{Channel, Contact, ContactState, Queue, contact_bytes},
     settings::{Recorded, RecordingRules},
+    versions::RECORDING_RULES_SINCE,
 };
 
 use super::{CallMonitoring, Consent, RecordingState};
 use crate::{
+    calls::conversation::Purpose,
     ids::ContactId,
     machine::Machine,
     recording::{Missed, RecordingEvent},
@@ -33,12 +35,44 @@ impl Machine {
         self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
     }
 
-    pub(super) fn want_recording(&mut self, id: ContactId) {
+    /// The caller's queue, and that of a colleague who has joined them from another.
+    pub(crate) fn queues_of_talk(&self, id: ContactId) -> impl Iterator<Item = &Queue> {
+        let own = self.queue.contacts().get(&id).map(|row| row.queue);
+        let is_three_way = self.third_of(id).is_some_and(|it| it.purpose == Purpose::ThreeWay);
+        let colleague = self.queue.colleagues().get(&id).filter(|_| is_three_way);
+        let ids = own.into_iter().chain(colleague.and_then(|row| row.queue));
+        ids.filter_map(|queue| self.queue.queues().get(&queue))
+    }
+
+    /// True while the caller is in a queue in which nothing may be recorded.
+    #[must_use]
+    pub fn is_recording_forbidden(&self, id: ContactId) -> bool {
+        self.queues_of_talk(id).any(|queue| self.queue.forbids_recording(queue))
+    }
+
+    /// True when the caller's queue keeps a hold private, or the queue in which their recording has begun.
+    pub(crate) fn has_private_hold(&self, id: ContactId) -> bool {
+        let about = self.recordings.get(&id).map(|row| &row.about);
+        let first = about.and_then(|about| self.queue.queue_named(about.tenant, &about.queue));
+        self.queues_of_talk(id).chain(first).any(|queue| self.queue.keeps_hold_private(queue))
+    }
+
+    fn want_recording(&mut self, id: ContactId, rules: &RecordingRules) {
+        let tries_again = self.tries_recording_again(id, rules);
         self.update_monitoring(id, |row| {
-            if row.recording == RecordingState::Unwanted {
+            if row.recording == RecordingState::Unwanted || tries_again {
                 row.recording = RecordingState::AwaitsNotice;
             }
         });
+    }
+
+    /// True when the quota has kept an earlier talk from being recorded, and that must not decide this one.
+    fn tries_recording_again(&self, id: ContactId, rules: &RecordingRules) -> bool {
+        let Some(row) = self.monitorings.get(&id) else { return false };
+        self.header().machine_version >= RECORDING_RULES_SINCE
+            && row.consent != Consent::Declined
+            && !self.recordings.contains(&id)
+            && (rules.is_required || self.obstacle_to_recording(row.tenant) != Some(Missed::Quota))
     }
 
     pub(crate) fn begin_if_due(&mut self, contact: &Contact, events: &mut Vec<Event>) {
@@ -135,8 +169,8 @@ impl Machine {
     }
 
     pub(crate) fn draw_recording(&mut self, id: ContactId) {
-        if self.rules_of(id).is_some_and(|rules| is_drawn(id, rules.recorded)) {
-            self.want_recording(id);
+        if let Some(rules) = self.rules_of(id).filter(|rules| is_drawn(id, rules.recorded)) {
+            self.want_recording(id, &rules);
         }
     }
 }

@@ -1,14 +1,21 @@
 //! What a merge keeps of a recording from the account that it drops.
 
-use tandem_routing::versions::MERGED_COURSE_SINCE;
+use tandem_routing::versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE};
 
 use super::{CallMonitoring, Consent, RecordingState};
 use crate::{ids::ContactId, machine::Machine, recording::Recording};
 
 impl Machine {
     /// Goes on with a recording that only the cluster has begun. Its audio is in the stores, and would belong to nothing.
+    /// Of a recording that both sides have, the longer keeping counts.
     pub(crate) fn keep_recording(&mut self, recording: Recording) {
         let id = recording.about.contact;
+        let keep_days = recording.about.keep_days;
+        if self.header().machine_version >= RECORDING_RULES_SINCE
+            && self.recordings.get(&id).is_some_and(|row| row.about.keep_days < keep_days)
+        {
+            self.recordings.update(&id, |row| row.about.keep_days = keep_days);
+        }
         if self.header().machine_version < MERGED_COURSE_SINCE || self.recordings.contains(&id) {
             return;
         }

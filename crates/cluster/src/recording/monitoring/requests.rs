@@ -1,6 +1,10 @@
 //! What an agent asks about their call's recording, and their call for help.
 
-use tandem_routing::{name::Name, time::ClusterTime, versions::MERGED_COURSE_SINCE};
+use tandem_routing::{
+    name::Name,
+    time::ClusterTime,
+    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
+};
 
 use super::{BEEPS_PER_PAUSE, Pause};
 use crate::{
@@ -42,6 +46,13 @@ impl Machine {
                     row.beep();
                 }
             });
+        }
+    }
+
+    /// Another agent has the caller now, who may not know of a pause.
+    pub(crate) fn end_former_agents_pause(&mut self, id: ContactId) {
+        if self.header().machine_version >= RECORDING_RULES_SINCE {
+            self.end_pause(id);
         }
     }
 

@@ -8,7 +8,7 @@ use tandem_routing::{
     settings::Value,
     table::{RowChange, Was},
     time::Millis,
-    versions::MERGED_COURSE_SINCE,
+    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
 };
 
 use super::{Mode, Supervisor, SupervisorRequest};
@@ -206,16 +206,45 @@ impl Machine {
                 {
                     return Err(Refusal::SupervisorIsBusy(row.name.clone()));
                 }
-                self.tell_of_supervisor(&supervisor, ask);
-                self.supervisors.remove(&(contact, leg));
-                let offer = self.queue.call_colleague(contact, agent, events);
-                self.queue.colleague_answered(contact, events);
-                self.update_leg(leg, |row| row.role = LegRole::Agent { agent, offer });
-                self.transfer_to_party(contact, leg, events);
+                self.give_caller_to(&supervisor, events);
             }
             SupervisorRequest::Leave => self.end_leg(leg, EndCause::PeerHungUp),
         }
         Ok(())
+    }
+
+    fn give_caller_to(&mut self, supervisor: &Supervisor, events: &mut Vec<Event>) {
+        let Supervisor { contact, leg, agent, .. } = *supervisor;
+        self.tell_of_supervisor(supervisor, SupervisorRequest::TakeOver);
+        self.supervisors.remove(&(contact, leg));
+        let offer = self.queue.call_colleague(contact, agent, events);
+        self.queue.colleague_answered(contact, events);
+        self.update_leg(leg, |row| row.role = LegRole::Agent { agent, offer });
+        self.transfer_to_party(contact, leg, events);
+    }
+
+    /// The agent's leg has ended. True when a supervisor who has joined keeps the caller.
+    pub(crate) fn leave_caller_to_supervisor(
+        &mut self,
+        id: ContactId,
+        events: &mut Vec<Event>,
+    ) -> bool {
+        if self.header().machine_version < RECORDING_RULES_SINCE
+            || self.return_of(id).is_some()
+            || self.callers_leg(id).is_none()
+        {
+            return false;
+        }
+        let can_keep = |row: &&Supervisor| {
+            row.mode == Mode::Join
+                && self.legs().get(&row.leg).is_some_and(|leg| leg.phase == LegPhase::Active)
+                && self.queue.agents().get(&row.agent).is_some_and(|it| it.has_room(Channel::Voice))
+        };
+        let Some(supervisor) = self.supervisors_of(id).find(can_keep).cloned() else {
+            return false;
+        };
+        self.give_caller_to(&supervisor, events);
+        true
     }
 
     /// Forgets the supervisors whose legs are over, and greets those who have just come.

@@ -6,18 +6,20 @@
 //! |whisper|the same|the agent|
 //! |join|the caller, and whom the caller hears|the same|
 //!
+//! While the agent holds the caller, a supervisor who whispers or has joined talks with the agent alone.
+//!
 //! In a pause the caller's relay sends no mix, and a supervisor who has joined is cut off from both: the agent's relay
 //! may not have heard of the pause.
 
 use tandem_routing::{
     time::{ClusterTime, Millis},
-    versions::MERGED_COURSE_SINCE,
+    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
 };
 
 use super::{CallMonitoring, Mode, Supervisor};
 use crate::{
     calls::{
-        conversation::Purpose,
+        conversation::{Purpose, Stage},
         leg::{Leg, LegPhase, LegRole},
     },
     hearing::is_deaf,
@@ -90,15 +92,23 @@ impl Machine {
                 *goal = self.supervisors_goal(row, supervisor, joined, &mut view);
             } else if let Some(bridge) = self.supervisors_bridge(supervisor) {
                 if joined.contains(&leg.id) {
+                    // The music of a caller whose agent has fallen silent would drown the supervisor.
+                    if is_callers && *goal == Goal::Treat {
+                        *goal = Goal::Silence;
+                    }
                     view.joined.push(bridge.leg);
                     add_party(goal, bridge);
-                } else if is_callers && !row.is_paused() {
+                } else if is_callers && !row.is_paused() && joined.is_empty() {
                     view.listeners.push(bridge);
                 } else if is_agents && supervisor.mode != Mode::Listen {
                     view.one_way.push(bridge.leg);
                     add_party(goal, bridge);
                 }
             }
+        }
+        if is_callers && hears_nobody(goal) && self.has_private_hold(leg.contact) {
+            view.listeners.clear();
+            view.capture.iter_mut().for_each(|capture| capture.is_paused = true);
         }
         Some(Box::new(view))
     }
@@ -124,7 +134,7 @@ impl Machine {
             contact: row.contact,
             began,
             keepers: recording.keepers.clone(),
-            is_paused: row.is_paused(),
+            is_paused: row.is_paused() || self.is_recording_forbidden(row.contact),
         })
     }
 
@@ -134,14 +144,20 @@ impl Machine {
             .filter(|bridge| !is_deaf(bridge.media.direction))
     }
 
-    /// The legs with which a supervisor talks both ways. While the caller is held, or in a pause, there are none.
+    /// The legs with which a supervisor talks both ways. In a pause there are none.
     fn joined_by(&self, row: &CallMonitoring, supervisor: &Supervisor) -> Vec<LegId> {
         let id = row.contact;
-        if supervisor.mode != Mode::Join
-            || row.is_paused()
-            || self.is_on_hold(id)
-            || self.aside_of(id).is_some()
+        if supervisor.mode == Mode::Listen || row.is_paused() || self.aside_of(id).is_some() {
+            return Vec::new();
+        }
+        if self.header().machine_version >= RECORDING_RULES_SINCE
+            && self.conversations().get(&id).is_some_and(|row| row.stage == Stage::Holding)
         {
+            // A phone that holds the call too may play music into it.
+            let talks = |leg: &&Leg| leg.media().is_some_and(|media| !is_deaf(media.direction));
+            return self.agents_leg(id).filter(talks).map(|leg| leg.id).into_iter().collect();
+        }
+        if supervisor.mode != Mode::Join || self.is_on_hold(id) {
             return Vec::new();
         }
         let third = self.third_of(id).filter(|third| third.purpose == Purpose::ThreeWay);
@@ -172,6 +188,21 @@ impl Machine {
         Goal::Confer(
             legs.into_iter().filter_map(|leg| self.bridge(self.legs().get(&leg)?)).collect(),
         )
+    }
+}
+
+/// True when the leg gets music or a tone, and no voice.
+fn hears_nobody(goal: &Goal) -> bool {
+    let holds = |party: &Bridge| is_deaf(party.media.direction);
+    match goal {
+        Goal::Talk(party) => holds(party),
+        Goal::Confer(parties) => parties.iter().all(holds),
+        Goal::Treat
+        | Goal::Ring(_)
+        | Goal::RingBack
+        | Goal::Silence
+        | Goal::Return(_)
+        | Goal::End { .. } => true,
     }
 }
 

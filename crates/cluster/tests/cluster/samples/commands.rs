@@ -139,6 +139,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::Reseal(_) => "reseal",
         Command::Recording(_) => "recording",
         Command::Supervise { .. } => "supervise",
+        Command::LegStreams(_) => "leg_streams",
         Command::LegPaused(_) => "leg_paused",
         Command::Outgoing(_) => "outgoing",
         Command::Merge(_) => "merge",

@@ -9,6 +9,7 @@ use tandem_cluster::{
         conversation::Target,
         emergency_target::EmergencyTarget,
         leg::{Invitation, Owner, Protection, Transport},
+        streams::{LegStreams, RefusedStream, RefusedStreams},
     },
     command::{Command, LegFact, Rejection, Reply},
     ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, Ordinal, PhoneId},
@@ -122,4 +123,16 @@ fn running_emergencies_keep_their_encoding() {
         "consulted",
         &(target, ConsultedEmergency { leg: LEG, tenant: TENANT, call, trunks, shown_number }),
     );
+}
+
+// Goal: the same for the streams that a leg has refused.
+#[test]
+fn refused_streams_keep_their_encoding() {
+    let (media, protocol, format) = ("video".into(), "RTP/AVP".into(), "96".into());
+    let after = vec![RefusedStream { media, protocol, format }];
+    let streams = RefusedStreams { before: Vec::new(), after };
+    let command =
+        Command::LegStreams(LegFact { leg: LEG, epoch: LegEpoch(2), fact: streams.clone() });
+    assert_eq!(command.since(), 21);
+    check("streams", &(command, LegStreams { leg: LEG, tenant: TENANT, streams }));
 }

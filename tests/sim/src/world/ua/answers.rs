@@ -122,6 +122,11 @@ impl Ua {
         call.route = msg.all("Record-Route").map(address).collect();
         call.invite = Some((msg.clone(), from));
         self.take_sdp(index, msg);
+        let offer =
+            self.calls[index].peer_sdp.as_ref().map(|sdp| (&*sdp.profile, sdp.key.is_some()));
+        if self.takes_only.is_some_and(|taken| Some(taken) != offer) {
+            return self.answer_invite(index, 488);
+        }
         match self.plan.invited {
             Reaction::Silent => {}
             Reaction::Trying => self.respond_to_invite(index, 100),

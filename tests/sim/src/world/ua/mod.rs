@@ -256,6 +256,10 @@ pub struct Ua {
     /// With a profile, it speaks TLS with any node as a carrier does, and offers a key under that profile. Nothing gets lost
     /// or out of order on that way.
     pub tls: Option<&'static str>,
+    /// Its own calls have a second `m=` line.
+    pub offers_video: bool,
+    /// It refuses an INVITE with 488, unless that has this profile, and keys or none.
+    pub takes_only: Option<(&'static str, bool)>,
     /// Whether it takes streams that a node opens to its Contact.
     pub listens: bool,
     /// One that is not neither hears nor is heard.
@@ -303,6 +307,8 @@ impl Ua {
             conn: None,
             tcp: false,
             tls: None,
+            offers_video: false,
+            takes_only: None,
             listens: false,
             blind_questions: BTreeSet::new(),
 
@@ -429,7 +435,7 @@ impl Ua {
                 port: self.rtp.port(),
                 formats: vec![8, 0, 101],
                 direction: "sendrecv".into(),
-                streams: 1,
+                streams: 1 + usize::from(outgoing && self.offers_video),
                 profile: self.tls.unwrap_or("RTP/AVP").into(),
                 key: self.tls.is_some().then(|| format!("{:/<20}{:020}", self.name, self.next)),
             },

@@ -1,0 +1,50 @@
+//! Tells the log which streams a leg has refused, so that a new owner can repeat them in its offers.
+
+use tandem_cluster::calls::streams::{RefusedStream, RefusedStreams};
+use tandem_routing::versions::STREAMS_SINCE;
+use tandem_sip::sdp::{OtherStreams, StreamLine};
+
+use super::{Leg, facts::Fact};
+use crate::core::Core;
+
+const _: () = assert!(
+    tandem_cluster::limits::REFUSED_STREAMS_MAX + 1 >= tandem_sip::limits::SDP_MEDIA_MAX,
+    "the log takes every stream that a description can have"
+);
+
+impl Core {
+    pub(super) fn report_other_streams(&mut self, leg: &mut Leg) {
+        let Some(agreed) = &leg.sip.agreed else { return };
+        if leg.view.is_none()
+            || !leg.is_established()
+            || self.trunks.machine_version < STREAMS_SINCE
+        {
+            return;
+        }
+        let OtherStreams { before, after } = agreed.other_streams();
+        let [before, after] = [before, after].map(|lines| lines.into_iter().map(refused).collect());
+        let streams = RefusedStreams { before, after };
+        if streams != leg.sip.refused_streams {
+            leg.sip.refused_streams = streams;
+            self.tell(leg, Fact::Streams);
+        }
+    }
+}
+
+fn refused(StreamLine { media, proto, formats, .. }: StreamLine) -> RefusedStream {
+    let format = formats.split(' ').next().unwrap_or_default().to_owned();
+    RefusedStream { media, protocol: proto, format }
+}
+
+/// The lines that an offer has for these streams.
+pub(super) fn lines_of(streams: &RefusedStreams) -> OtherStreams {
+    let line = |RefusedStream { media, protocol, format }| StreamLine {
+        media,
+        port: 0,
+        proto: protocol,
+        formats: format,
+    };
+    let [before, after] =
+        [&streams.before, &streams.after].map(|all| all.iter().cloned().map(line).collect());
+    OtherStreams { before, after }
+}
