@@ -393,6 +393,14 @@ async fn report(
         (all.next_page_token, all.incomplete) =
             (page.next_page_token, all.incomplete || page.incomplete);
     }
+    if arguments.from.or(arguments.to).is_some_and(|at| utc_ms(Some(at)) < all.kept_from_utc_ms)
+        && let Some(kept_from) = local(all.kept_from_utc_ms)
+    {
+        output::say(&format!(
+            "note: figures from before {} are no longer kept; [node] figures_days sets how long they stay",
+            kept_from.strftime("%Y-%m-%d %H:%M")
+        ));
+    }
     if all.incomplete {
         output::say(
             "warning: this node is still fetching figures that it has missed; ask another node for all of them",

@@ -95,6 +95,8 @@ async fn an_administrator_reads_the_truth() {
     };
     assert_eq!((helps("night"), helps("polish")), (1, 0), "{preview}");
 
+    let (done, told) = said(&["stats", "--from", "2020-01-06", "--to", "2020-01-12", "--csv"]);
+    assert!(done && told.contains("are no longer kept"), "{told}");
     let (done, refused) = said(&["events", "--queue", "chatz"]);
     assert!(!done && refused.contains("there is no queue chatz"), "{refused}");
     let (done, told) = said(&["events", "--until-now", "--queue", "chatz"]);

@@ -143,6 +143,8 @@ impl Api {
         let mut reply =
             api::IntervalsReply { as_of: Some(as_of), incomplete: has_gap || has_backlog, ..reply };
         reply.interval_ms = if by == By::Quarter { INTERVAL_MS } else { 0 };
+        let kept_ms = self.membership.config().node.figures_days * DAY_MS;
+        reply.kept_from_utc_ms = (now_ms - now_ms % DAY_MS).saturating_sub(kept_ms);
         let complete = |view: View<'_>| {
             as_intervals(&mut reply, view, now_ms);
             Ok(())
