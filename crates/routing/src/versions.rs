@@ -138,3 +138,5 @@ pub const PINNED_CERTIFICATES_SINCE: u16 = 21;
 pub const RECORDING_RULES_SINCE: u16 = 21;
 /// The log knows the streams that a leg has refused, so that a new owner can repeat them.
 pub const STREAMS_SINCE: u16 = 21;
+/// A leg that a merge brings back after the majority has ended it always passes the majority's numbers.
+pub const REVIVED_LEGS_SINCE: u16 = 21;

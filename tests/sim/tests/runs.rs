@@ -24,6 +24,7 @@ const KEPT: &[(&str, &str)] = &[
         "pause-when-agents-change-sides",
         include_str!("../plans/pause-when-agents-change-sides.json"),
     ),
+    ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     ("agent-leaves-amid-a-secret", include_str!("../plans/agent-leaves-amid-a-secret.json")),
     ("pause-after-an-unlogged-move", include_str!("../plans/pause-after-an-unlogged-move.json")),
     (

@@ -7,7 +7,7 @@ use tandem_routing::{
     entity::{Agent, Colleague, Contact, EndReason, LoginState, Offer, QueueInterval, WorkState},
     name::Name,
     table::Row,
-    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE},
+    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE},
 };
 
 use super::{
@@ -620,7 +620,9 @@ impl Machine {
             // The account of the caller's earlier contact has just removed the leg, with numbers that may be beyond any claim.
             let was_passed_on =
                 theirs.earlier.is_some() && self.header().machine_version >= MERGED_COURSE_SINCE;
-            if was_ended && (!is_claimed || was_passed_on) {
+            // The majority may have leapt past the claim too, when it settled an earlier contest.
+            let trusts_claim = is_claimed && self.header().machine_version < REVIVED_LEGS_SINCE;
+            if was_ended && (!trusts_claim || was_passed_on) {
                 self.pass_own_numbers(id);
             }
         }
