@@ -25,6 +25,10 @@ const KEPT: &[(&str, &str)] = &[
         include_str!("../plans/pause-when-agents-change-sides.json"),
     ),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
+    (
+        "lone-site-leaves-a-pause-to-a-supervisor",
+        include_str!("../plans/lone-site-leaves-a-pause-to-a-supervisor.json"),
+    ),
     ("agent-leaves-amid-a-secret", include_str!("../plans/agent-leaves-amid-a-secret.json")),
     ("pause-after-an-unlogged-move", include_str!("../plans/pause-after-an-unlogged-move.json")),
     (

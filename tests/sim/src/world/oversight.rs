@@ -101,15 +101,26 @@ fn has_declined(machine: &Machine, contact: ContactId) -> bool {
     since_queued.any(|(_, mark)| *mark == Mark::Pressed(DECLINE_KEY))
 }
 
+/// The pauses of a side, by their calls and beginnings.
+fn pauses_of(machine: &Machine) -> BTreeSet<(ContactId, ClusterTime)> {
+    machine.monitorings().iter().filter_map(|row| Some((row.contact, row.pause?.since))).collect()
+}
+
 impl Judge {
+    /// Notes the pauses that a new copy has ended at once, because it has given their callers another agent.
+    pub(super) fn copy_begins(&mut self, replica: &Machine, copy: &Machine) {
+        let agent = |side: &Machine, call| side.queue().contacts().get(&call)?.agent();
+        let has_another = |(call, _): &(ContactId, ClusterTime)| {
+            agent(copy, *call).is_some_and(|new| Some(new) != agent(replica, *call))
+        };
+        let ended = &pauses_of(replica) - &pauses_of(copy);
+        self.resumed.extend(ended.into_iter().filter(has_another));
+    }
+
     /// What holds after every entry of the log.
     pub(super) fn after_entry(&mut self, now: u64, machine: &Machine) -> Vec<String> {
         let mut wrong = self.recordings(machine);
-        let pauses: BTreeSet<_> = machine
-            .monitorings()
-            .iter()
-            .filter_map(|row| Some((row.contact, row.pause?.since)))
-            .collect();
+        let pauses = pauses_of(machine);
         for pause in &pauses {
             self.began_at.entry(*pause).or_insert(now);
         }

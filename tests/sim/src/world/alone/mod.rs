@@ -174,7 +174,10 @@ impl World {
         let copy = Machine::begin_stint(GROUP, rows, self.start_of(node, has_served))
             .expect("our own rows load");
         self.node_mut(node).journal = Some(copy.stored_rows().collect());
-        self.serve_from(node, copy, has_served)
+        self.serve_from(node, copy, has_served)?;
+        let process = self.nodes[&node].process.as_ref()?;
+        self.checks.oversight.copy_begins(&process.replica.machine, &process.lone.as_ref()?.copy);
+        Some(())
     }
 
     /// A process that starts goes on with its journal, if there is one.
