@@ -134,7 +134,7 @@ pub fn help_for(
         kind == EmergencyKind::Emergency && !is_named && ["112", "911"].contains(&number.as_str());
     Some(Help {
         kind,
-        surest: place.general().filter(|_| may_be_alias).unwrap_or(&number).to_owned(),
+        surest: if may_be_alias { place.general().unwrap_or(&number) } else { &number }.to_owned(),
         number,
         otherwise: numbers,
         route,

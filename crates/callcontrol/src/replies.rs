@@ -176,7 +176,7 @@ impl Core {
 
 /// Tells the shell whose certificate a connection of this hop must have.
 pub(crate) fn for_trunk(hop: Hop, trunk: Option<&tandem_routing::name::Name>) -> Hop {
-    let trunk = trunk.filter(|_| hop.flow.transport == Transport::Tls);
+    let trunk = if hop.flow.transport == Transport::Tls { trunk } else { None };
     Hop {
         addressee: trunk.map(|name| tandem_sip::transaction::Addressee(name.as_str().into())),
         ..hop

@@ -122,9 +122,12 @@ impl Plan {
     /// There is none.
     pub fn named(text: &str) -> Result<&'static Self, UnknownRegion> {
         let code = text.trim().to_ascii_uppercase();
-        let plan = Self::of_region(if code == "UK" { "GB" } else { &code });
-        plan.filter(|_| code.len() == 2)
-            .ok_or_else(|| UnknownRegion(text.chars().take(40).collect()))
+        let plan = match code.as_str() {
+            "UK" => Self::of_region("GB"),
+            region if region.len() == 2 => Self::of_region(region),
+            _ => None,
+        };
+        plan.ok_or_else(|| UnknownRegion(text.chars().take(40).collect()))
     }
 
     fn of(cells: &[&'static str]) -> Self {

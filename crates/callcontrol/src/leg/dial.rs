@@ -127,8 +127,8 @@ impl Core {
         mut failed: Vec<(Name, Option<SocketAddr>)>,
     ) -> bool {
         // An early answer with keys has made the leg an encrypted one for good, and the next trunk may know no keys.
-        if let Some(route) =
-            leg.trunk.emergency.as_ref().filter(|_| leg.media.encryption.protection().is_some())
+        if leg.media.encryption.protection().is_some()
+            && let Some(route) = &leg.trunk.emergency
         {
             if leg.is_local() {
                 self.call_anew_without(leg.id, leg.trunk_name());

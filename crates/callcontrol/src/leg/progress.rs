@@ -200,7 +200,9 @@ impl Core {
         headers: &Headers,
     ) {
         let agreed = leg.trunk.provisionals.fork(tag).and_then(|fork| fork.agreed.clone());
-        if let Some(agreed) = agreed.filter(|_| headers.has(&EARLY_MEDIA)) {
+        if headers.has(&EARLY_MEDIA)
+            && let Some(agreed) = agreed
+        {
             leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
             leg.sip.agreed = Some(agreed);
             self.listen_early(now, leg, headers);

@@ -148,7 +148,7 @@ impl Core {
     /// The Contacts of the phones that have not responded at all.
     pub(super) fn unheard_contacts(leg: &Leg) -> Vec<String> {
         let Stage::Inviting(invite) = &leg.stage else { return Vec::new() };
-        let first = leg.first_phone().filter(|_| invite.heard == Heard::Nothing);
+        let first = if invite.heard == Heard::Nothing { leg.first_phone() } else { None };
         let others = invite.others.iter().filter(|other| other.heard == Heard::Nothing);
         first
             .into_iter()

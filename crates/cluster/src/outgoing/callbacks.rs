@@ -78,7 +78,9 @@ impl Machine {
         if self.is_internal(contact) {
             return Err(Rejection::Queue(QueueRejection::ContactMustBeACall(contact)));
         }
-        if let Some(list) = self.register_of_caller(contact).filter(|_| to.is_none()) {
+        if to.is_none()
+            && let Some(list) = self.register_of_caller(contact)
+        {
             return Err(Rejection::Conversation(Refusal::Banned(
                 tandem_routing::settings::Ban::DoNotCall(list.clone()),
             )));

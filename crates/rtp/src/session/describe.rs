@@ -144,7 +144,7 @@ impl MediaSession {
     ) -> Result<(), DescribeRefused> {
         self.admit(&description)?;
         let taken_over = description.epoch != self.epoch;
-        if let Some(player) = self.player.as_mut().filter(|_| taken_over) {
+        if taken_over && let Some(player) = &mut self.player {
             player.owner_changes();
         }
         self.epoch = description.epoch;

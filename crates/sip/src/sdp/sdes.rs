@@ -197,7 +197,7 @@ impl CryptoLine {
 
     pub(super) fn value(&self) -> String {
         let suite = self.key.suite;
-        let draft_name = suite.draft_name().filter(|_| self.spelling == Spelling::Draft);
+        let draft_name = if self.spelling == Spelling::Draft { suite.draft_name() } else { None };
         let (name, key) = (draft_name.unwrap_or(suite.name()), BASE64.encode(&self.key.bytes));
         let line = format!("{} {name} inline:{key}", self.tag);
         if self.key.has_plain_rtcp { format!("{line} {PLAIN_RTCP}") } else { line }

@@ -45,7 +45,7 @@ impl Callers for Api {
         let (as_of, lists) =
             self.survey(&asked.tenant, asked.consistency, lists(&self.numbers)).await?;
         let reader = self.reader(&asked.tenant).await?;
-        let certain = reader.plan.filter(|_| reader.rivals.is_empty());
+        let certain = if reader.rivals.is_empty() { reader.plan } else { None };
         let dial_region = certain.map(|plan| plan.region.to_owned()).unwrap_or_default();
         Ok(Response::new(api::ListCallerListsReply { as_of: Some(as_of), lists, dial_region }))
     }

@@ -86,9 +86,9 @@ impl Api {
         let (mut commands, mut bytes): (Vec<Vec<Block>>, _) = (Vec::new(), Vec::new());
         for block in blocks {
             append(&block, &mut bytes);
-            match commands.last_mut().filter(|_| bytes.len() < COMMAND_BYTES_MAX / 2) {
-                Some(blocks) => blocks.push(block),
-                None => {
+            match commands.last_mut() {
+                Some(blocks) if bytes.len() < COMMAND_BYTES_MAX / 2 => blocks.push(block),
+                _ => {
                     bytes.clear();
                     append(&block, &mut bytes);
                     commands.push(vec![block]);

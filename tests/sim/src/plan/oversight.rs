@@ -116,8 +116,10 @@ fn build_second_queue(world: &mut World, second: SecondQueue) {
         format!(r#"{{"record": "on-request", "record_keep_days": {SECOND_KEEP_DAYS}}}"#)
     };
     world.configure(Kind::Queue, SECOND_QUEUE, &rules);
-    for queue in ["sales", SECOND_QUEUE].into_iter().filter(|_| second.has_private_hold) {
-        world.configure(Kind::Queue, queue, r#"{"record_private_hold": true}"#);
+    if second.has_private_hold {
+        for queue in ["sales", SECOND_QUEUE] {
+            world.configure(Kind::Queue, queue, r#"{"record_private_hold": true}"#);
+        }
     }
     for agent in AGENTS {
         world.configure(

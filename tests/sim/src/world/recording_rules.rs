@@ -62,7 +62,9 @@ fn offers_of_second_queue(machine: &Machine, call: ContactId) -> Vec<OfferNumber
     let third = machine.conversations().get(&call).and_then(|row| row.third());
     let colleague = machine.queue().colleagues().get(&call).filter(|row| row.queue == second);
     let is_three_way = third.is_some_and(|third| third.purpose == Purpose::ThreeWay);
-    offers.extend(colleague.filter(|_| is_three_way).map(|row| row.offer));
+    if is_three_way {
+        offers.extend(colleague.map(|row| row.offer));
+    }
     offers
 }
 

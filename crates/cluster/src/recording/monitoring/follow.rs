@@ -39,7 +39,7 @@ impl Machine {
     pub(crate) fn queues_of_talk(&self, id: ContactId) -> impl Iterator<Item = &Queue> {
         let own = self.queue.contacts().get(&id).map(|row| row.queue);
         let is_three_way = self.third_of(id).is_some_and(|it| it.purpose == Purpose::ThreeWay);
-        let colleague = self.queue.colleagues().get(&id).filter(|_| is_three_way);
+        let colleague = if is_three_way { self.queue.colleagues().get(&id) } else { None };
         let ids = own.into_iter().chain(colleague.and_then(|row| row.queue));
         ids.filter_map(|queue| self.queue.queues().get(&queue))
     }

@@ -10,8 +10,10 @@
 //! - After [`Input::Incarnation`] with a grant, send [`Input::LegChanged`] for every leg that this epoch
 //!   already owns. The log may have assigned legs before the grant arrived here.
 
+mod media;
+mod notes;
+
 use std::{
-    net::SocketAddr,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -19,11 +21,11 @@ use std::{
 use tandem_cluster::{
     calls::{
         binding::{Binding, Credential, PhoneTarget},
-        leg::{Codec, EndingFrom, Endpoint, LegPhase, MediaDirection, StreamOrigin},
+        leg::{EndingFrom, LegPhase},
         phone::pin_context,
     },
     command::{Command, Outcome},
-    ids::{AgentId, ContactId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
+    ids::{AgentId, Epoch, LegEpoch, LegId, NodeId, PhoneId, TenantId},
     machine::Machine,
     node::{Duty, RelayRecord},
     outgoing::emergency::EmergencyCall,
@@ -31,7 +33,6 @@ use tandem_cluster::{
     view::LegView,
     visits::playing::Question,
 };
-use tandem_flow::play::{Audio, Play};
 use tandem_numbers::Reader;
 use tandem_routing::{
     entity::SiteState,
@@ -42,11 +43,17 @@ use tandem_routing::{
 use tandem_rtp::network::Network;
 use tandem_sip::{
     auth::WallSeconds,
-    message::{Message, Method, ParseFailure},
-    sdp::MasterKey,
+    message::{Message, ParseFailure},
     transaction::{ConnectionId, Flow, TransactionId, Transmit},
 };
 
+pub use self::{
+    media::{
+        KeySpec, MediaEvent, MediaOperation, MediaReply, MediaRequest, MonitoringSpec, Peer,
+        RecordedSpec, SessionSpec, SignalledKey, Source, SrtpKeys, SrtpSpec, Tone,
+    },
+    notes::{Load, Note},
+};
 use crate::dialling::{Help, help_for};
 pub use crate::trunks::{
     Check, Directory, Family, Finding, Found, Query, Resolved, TrialId, TrunkTest, Verdict,
@@ -359,107 +366,6 @@ impl std::fmt::Debug for Secrets {
     }
 }
 
-/// A request to a relay.
-#[derive(Debug)]
-pub struct MediaRequest {
-    /// The answer comes back with this ticket.
-    pub ticket: Ticket,
-    pub relay: RelayRecord,
-    pub what: MediaOperation,
-}
-
-/// What a [`MediaRequest`] asks a relay to do.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MediaOperation {
-    /// Create or re-describe a session.
-    Put(Box<SessionSpec>),
-    /// End a session.
-    Remove {
-        leg: LegId,
-        /// Under which ownership.
-        epoch: LegEpoch,
-    },
-}
-
-/// A session as it should be.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SessionSpec {
-    pub leg: LegId,
-    /// Under which ownership.
-    pub epoch: LegEpoch,
-    /// Grows with every change within an ownership.
-    pub revision: u64,
-    /// The port that the peer knows, for a session that was there before.
-    pub local_port: Option<u16>,
-    /// Where the peer receives; absent until it is known.
-    pub remote: Option<Endpoint>,
-    /// From which address the peer's packets may also come, and are answered there: the source of its signalling.
-    pub learn_from: Option<String>,
-    /// Packets may also come from these networks, which are those of the leg's trunk.
-    pub networks: Arc<[Network]>,
-    pub codec: Codec,
-    /// Its payload type.
-    pub payload_type: u8,
-    /// Payload type of telephone-event.
-    pub dtmf_payload_type: Option<u8>,
-    /// Another payload type with which the peer may send telephone-event.
-    pub dtmf_payload_type_received: Option<u8>,
-    /// Length of the packets that the peer wants, once it is known.
-    pub packet_ms: Option<u32>,
-    /// Direction, seen from us.
-    pub direction: MediaDirection,
-    /// The stream that we send. Its count of takeovers grows when another relay process is asked to
-    /// go on with it (invariant M1).
-    pub origin: StreamOrigin,
-    /// What is sent.
-    pub source: Source,
-    /// The contact whose voicemail is among the sounds of `source`.
-    pub message: Option<ContactId>,
-    pub keys: KeySpec,
-    pub recorded: RecordedSpec,
-    /// Present for an encrypted leg.
-    pub srtp: Option<Box<SrtpSpec>>,
-    pub monitoring: Option<Box<MonitoringSpec>>,
-}
-
-/// Who gets a leg's audio in one direction only.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct MonitoringSpec {
-    pub capture: Option<tandem_cluster::recording::monitoring::Capture>,
-    /// They get the mix of what the peer says and hears.
-    pub listeners: Vec<Peer>,
-    /// The parties among the source's that must not hear this leg.
-    pub one_way: Vec<LegId>,
-    /// The supervisors among the parties who hear this leg.
-    pub joined: Vec<LegId>,
-    pub pause: Option<tandem_rtp::pause::PauseDescription>,
-}
-
-impl MonitoringSpec {
-    /// Keeps the leg's audio from the recording and from all supervisors.
-    pub(crate) fn withhold_audio(&mut self) {
-        self.capture.iter_mut().for_each(|capture| capture.is_paused = true);
-        self.listeners.clear();
-        self.one_way.append(&mut self.joined);
-    }
-}
-
-/// What a relay must know about an encrypted leg.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SrtpSpec {
-    /// The session keeps a key that is not given.
-    pub keys: SrtpKeys,
-    /// The one relay process that may go on with the stream of its predecessor. Any other draws a new one (invariant E2).
-    pub continues_in: Option<Arc<str>>,
-}
-
-/// The keys of a session, seen from the relay.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct SrtpKeys {
-    pub sending: Option<MasterKey>,
-    pub receiving: Option<MasterKey>,
-}
-
 /// Addresses of a carrier, and what its TLS certificate must say.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TlsPeer {
@@ -474,257 +380,4 @@ pub struct TlsPeer {
     pub withholds_certificate: bool,
     /// True when it must show its certificate also on the connections that it opens.
     pub is_mutual: bool,
-}
-
-/// What a relay must know about the parts of a leg's recordings.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct RecordedSpec {
-    /// It may forget the parts up to this number.
-    pub done: u64,
-    /// New parts get higher numbers.
-    pub numbered: u64,
-}
-
-/// What a relay must know about a leg's keys.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct KeySpec {
-    /// It may forget the presses up to this number.
-    pub done: u64,
-    /// New presses get higher numbers.
-    pub numbered: u64,
-    pub signalled: Vec<SignalledKey>,
-    /// The phone is an agent's, whose commands the other parties must not get.
-    pub has_commands: bool,
-}
-
-/// A key that came by SIP INFO.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub struct SignalledKey {
-    pub cseq: u32,
-    pub key: char,
-    /// 0: not said.
-    pub duration_ms: u32,
-}
-
-impl std::fmt::Debug for SignalledKey {
-    /// Leaves the key out, because it may be part of a PIN.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "SignalledKey(CSeq {})", self.cseq)
-    }
-}
-
-/// What a session sends to its peer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Source {
-    /// Nothing.
-    Silence,
-    /// Music while waiting.
-    Music,
-    /// A short tone: answered, not connected yet.
-    Beep,
-    Tone(Tone),
-    /// Prompts, and what follows them.
-    Play(Box<Play>),
-    /// What these parties say, mixed if there are several. They hear this leg too, unless [`MonitoringSpec::one_way`] names them.
-    Peers(Vec<Peer>),
-}
-
-/// The tones that [`Source::Tone`] plays.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
-    Done,
-    Refused,
-    RingBack,
-    Busy,
-    WrongNumber,
-}
-
-/// Another party's session.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Peer {
-    pub leg: LegId,
-    /// The relay that holds it.
-    pub relay: Name,
-    /// Where that relay takes links; `None`: it is this same relay.
-    pub link: Option<Endpoint>,
-}
-
-/// How a relay answered.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum MediaReply {
-    /// Done; this is the session's socket.
-    Ready(Endpoint),
-    /// The same for an encrypted session. It tells its keys to an owner that has named none.
-    Encrypted(Endpoint, Box<SrtpKeys>),
-    /// Refused, and the leg has an encrypted session there.
-    IsEncrypted,
-    /// Ended.
-    Removed,
-    /// A higher epoch owns the leg: stop acting for it.
-    Fenced,
-    /// A later description is in force.
-    Stale,
-    /// It cannot: no port, too many sessions, retiring, or the request is wrong.
-    Refused(String),
-    /// No answer.
-    Unreachable,
-}
-
-/// Something that happened to a session.
-#[derive(Clone, PartialEq, Eq)]
-pub enum MediaEvent {
-    /// Packets arrive.
-    Flowing {
-        /// The sender's address, if the relay reports it.
-        from: Option<Endpoint>,
-    },
-    /// None are heard, and some come from where this peer was not expected to speak from.
-    Refused { from: Endpoint },
-    /// Packets keep coming, and the peer's key opens none of them.
-    Unreadable { from: Endpoint },
-    /// None have for a while.
-    Stopped,
-    /// A key was pressed. Numbers rise within a leg; 0: the relay does not number presses.
-    Dtmf { key: char, number: u64 },
-    /// The pieces of this playing end in `left_ms`. A new owner is told again, so it may come twice.
-    Played { serial: u32, left_ms: u32 },
-    /// A part of a recording. Numbers rise within a leg; it may come twice.
-    Recorded { number: u64, audio: Audio },
-    /// The relay had to begin the stream anew under another SSRC.
-    Restarted {
-        /// The new source.
-        ssrc: u32,
-        /// Sequence number of its first packet.
-        first_sequence: u16,
-        /// Timestamp of its first packet.
-        first_timestamp: u32,
-    },
-    /// The relay ended the session by itself.
-    Gone,
-}
-
-impl std::fmt::Debug for MediaEvent {
-    /// Leaves the keys out, because they may be part of a PIN.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Flowing { from } => write!(f, "Flowing({from:?})"),
-            Self::Refused { from } => write!(f, "Refused({from})"),
-            Self::Unreadable { from } => write!(f, "Unreadable({from})"),
-            Self::Stopped => f.write_str("Stopped"),
-            Self::Dtmf { number, .. } => write!(f, "Dtmf({number})"),
-            Self::Played { serial, left_ms } => write!(f, "Played({serial}, {left_ms} ms left)"),
-            Self::Recorded { number, audio } => write!(f, "Recorded({number}, {audio:?})"),
-            Self::Restarted { ssrc, .. } => write!(f, "Restarted({ssrc})"),
-            Self::Gone => f.write_str("Gone"),
-        }
-    }
-}
-
-/// How much is open: for metrics and tests.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Load {
-    /// Legs that this node acts for.
-    pub legs: usize,
-    /// Dialogs of theirs.
-    pub dialogs: usize,
-    /// Callers who have no final answer yet.
-    pub pending: usize,
-    /// SIP requests of ours.
-    pub client_transactions: usize,
-    /// SIP requests of others.
-    pub server_transactions: usize,
-    /// Deadlines of legs.
-    pub timers: usize,
-    /// Questions to the shell that are not answered yet.
-    pub tickets: usize,
-    /// Requests whose response may call for a BYE: INVITEs of forgotten legs, and what ends the INVITEs of lost nodes.
-    pub orphans: usize,
-    /// Calls of phones that may belong to nobody.
-    pub unowned: usize,
-    /// Takeover re-INVITEs under way.
-    pub takeovers_asking: usize,
-    /// Takeovers that wait for their turn.
-    pub takeovers_waiting: usize,
-    /// Relay sessions whose end is not confirmed.
-    pub removals: usize,
-    /// Legs that this node acted for and that are remembered until the log forgets them.
-    pub former: usize,
-    /// REGISTERs that are not answered yet.
-    pub registers_open: usize,
-    /// Phones whose registration is watched.
-    pub registrations: usize,
-    /// Checks of failed phones that have no answer yet.
-    pub phone_checks: usize,
-}
-
-/// Something to log and count. No caller data.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Note {
-    /// A caller is in the queue and was answered.
-    CallAnswered { leg: LegId },
-    /// A call to an outside number is hung up at its tenant's limit.
-    LastedTooLong { leg: LegId },
-    /// A caller was refused, who came from there.
-    CallRefused { status: u16, why: String, from: Option<SocketAddr> },
-    /// That refusal is a 503 for a real caller, and so belongs in the figures. Phones and test callers do not.
-    CallerUnserved,
-    /// A peer's audio comes from elsewhere than its description says, and is taken.
-    AudioFromElsewhere { leg: LegId, described: Endpoint, from: Endpoint },
-    /// A peer is not heard: audio comes from where it should not.
-    AudioRefused { leg: LegId, described: Option<Endpoint>, from: Endpoint },
-    /// A peer is not heard: its key opens none of its packets.
-    AudioUnreadable { leg: LegId, from: Endpoint },
-    /// An outside number was not called, because of a register.
-    Screened { leg: LegId, verdict: Screening },
-    /// What an agent asked for by keys or REFER was refused.
-    TransferRefused { leg: LegId, why: String },
-    /// A feature code was refused, which a phone dialled from there.
-    CodeRefused { from: SocketAddr, why: String },
-    /// An agent's phone did not take a call.
-    PhoneFailed { leg: LegId, status: Option<u16> },
-    /// An agent's phone was not rung, for no fault of its own: no relay had a socket for it, or the request
-    /// could not be sent.
-    PhoneNotRung { leg: LegId },
-    /// The peer of a call sends nothing and answers nothing: it is given up.
-    PeerSilent { leg: LegId },
-    /// The peer of a call knows it no more.
-    PeerForgot { leg: LegId },
-    /// A leg of a lost node is being taken over.
-    TakeoverBegan { leg: LegId, epoch: LegEpoch },
-    /// Its peer confirmed it, after so many milliseconds.
-    TakeoverKept { leg: LegId, after_ms: u64 },
-    /// Its peer is gone.
-    TakeoverLost { leg: LegId, status: Option<u16> },
-    /// It will be tried again.
-    TakeoverAgain { leg: LegId, status: Option<u16> },
-    /// A relay runs anew, which had sessions of so many legs.
-    SessionsLost { relay: Name, legs: usize },
-    /// The relay of a leg is lost; the leg moves to another.
-    MediaMoved { leg: LegId, from: Name, to: Name },
-    /// The relay of a leg is about to end; the leg has gone over to another.
-    MediaHandedOver { leg: LegId, from: Name, to: Name },
-    /// This node no longer owns a leg.
-    LegDropped { leg: LegId },
-    /// A leg is over.
-    LegOver { leg: LegId },
-    /// A phone was in a call that nobody had, and it was ended.
-    UnownedEnded { leg: LegId },
-    /// A registration was refused: whose (no name that could be an agent's: `None`), from where, and why.
-    RegisterRefused { status: u16, agent: Option<Name>, from: SocketAddr, why: &'static str },
-    /// A new INVITE or REGISTER was refused, because its address sends too many.
-    OverRate { method: Method, from: SocketAddr },
-    /// A configured trunk, or one of its addresses, fails in this way.
-    TrunkFails { trunk: Name, what: String },
-    /// It works again, or is registered.
-    TrunkWorks { trunk: Name, what: String },
-    /// Bytes came that are no SIP message.
-    Malformed { from: SocketAddr, why: String },
-    /// The node may not originate requests until its lease is renewed.
-    Held,
-    /// It may again.
-    Released,
-    /// A proposal was refused.
-    ProposalRefused { leg: Option<LegId>, why: String },
-    /// Something that should not happen, and was survived.
-    Unexpected { what: String },
 }
