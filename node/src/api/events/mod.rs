@@ -5,6 +5,7 @@
 
 pub(crate) mod chunk;
 pub(crate) mod follower;
+mod kinds;
 pub(crate) mod records;
 pub(crate) mod wanted;
 

@@ -1,15 +1,9 @@
 //! Records of the feed as the API says them.
 
 use tandem_cluster::{
-    feed::{
-        ConsultationStep, Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing,
-        Thing, What,
-    },
+    feed::{Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing, Thing, What},
     ids::ContactId,
-    outgoing::{
-        About, PromiseStep,
-        emergency::{EmergencyCall, Progress},
-    },
+    outgoing::{About, PromiseStep, emergency::EmergencyCall},
     recording::{Missed, RecordingEvent},
 };
 use tandem_proto::api::v1::{CallerNumbers, Event};
@@ -19,67 +13,11 @@ use tandem_routing::{
     name::{CallerNumber, Name},
 };
 
+use super::kinds::{emergency_kind, kind};
 use crate::api::{
     contacts::explain::how as how_ended,
     read::{end_reason, reason_name},
 };
-
-/// The name of each kind.
-pub(crate) const KINDS: [&str; 53] = [
-    "contact-entered",
-    "contact-overflowed",
-    "contact-moved",
-    "offer-made",
-    "offer-ended",
-    "contact-connected",
-    "contact-requeued",
-    "contact-unconfirmed",
-    "contact-confirmed",
-    "contact-left",
-    "contact-completed",
-    "agent-logged-in",
-    "agent-logged-out",
-    "agent-changed",
-    "agent-serves",
-    "phone-changed",
-    "plan-stepped",
-    "site-changed",
-    "configured",
-    "callback-promised",
-    "callback-begun",
-    "callback-failed",
-    "callback-ended",
-    "caller-reached",
-    "caller-returned",
-    "contact-transferred",
-    "hold-begun",
-    "hold-ended",
-    "consultation-begun",
-    "consultation-answered",
-    "consultation-joined",
-    "consultation-ended",
-    "flow-entered",
-    "flow-left",
-    "contact-rated",
-    "announcement",
-    "recording-begun",
-    "recording-paused",
-    "recording-resumed",
-    "recording-ready",
-    "recording-missed",
-    "recording-erased",
-    "supervision",
-    "help-asked",
-    "outgoing-begun",
-    "outgoing-answered",
-    "outgoing-ended",
-    "limit-reached",
-    "promise",
-    "emergency-call",
-    "emergency-ended",
-    "outcome-given",
-    "contact-erased",
-];
 
 /// The events of a stored row.
 pub(crate) fn events(row: FeedRow, numbers: CallerNumbers) -> impl Iterator<Item = Event> {
@@ -527,75 +465,6 @@ pub(crate) fn emergency_event(call: &EmergencyCall) -> Event {
     }
 }
 
-fn emergency_kind(call: &EmergencyCall) -> &'static str {
-    if matches!(call.progress, Progress::Ended { .. }) {
-        "emergency-ended"
-    } else {
-        "emergency-call"
-    }
-}
-
-fn kind(what: &What) -> &'static str {
-    match what {
-        What::ContactEntered { .. } => "contact-entered",
-        What::ContactOverflowed { .. } => "contact-overflowed",
-        What::ContactMoved { .. } => "contact-moved",
-        What::OfferMade { .. } => "offer-made",
-        What::OfferEnded { .. } => "offer-ended",
-        What::ContactConnected { .. } => "contact-connected",
-        What::ContactRequeued { .. } => "contact-requeued",
-        What::ContactUnconfirmed { .. } => "contact-unconfirmed",
-        What::ContactConfirmed { .. } => "contact-confirmed",
-        What::ContactLeft { .. } => "contact-left",
-        What::ContactCompleted { .. } => "contact-completed",
-        What::AgentLoggedIn { .. } => "agent-logged-in",
-        What::AgentLoggedOut { .. } => "agent-logged-out",
-        What::AgentChanged { .. } => "agent-changed",
-        What::AgentServes { .. } => "agent-serves",
-        What::DeviceChanged { .. } => "phone-changed",
-        What::PlanStepped { .. } => "plan-stepped",
-        What::SiteChanged { .. } => "site-changed",
-        What::Configured { .. } => "configured",
-        What::CallbackPromised { .. } => "callback-promised",
-        What::CallbackBegun { .. } => "callback-begun",
-        What::CallbackFailed { .. } => "callback-failed",
-        What::CallbackEnded { .. } => "callback-ended",
-        What::CallerReached { .. } => "caller-reached",
-        What::CallerReturned { .. } => "caller-returned",
-        What::ContactTransferred { .. } => "contact-transferred",
-        What::HoldBegun { .. } => "hold-begun",
-        What::HoldEnded { .. } => "hold-ended",
-        What::Consultation { step, .. } => match step {
-            ConsultationStep::Begun => "consultation-begun",
-            ConsultationStep::Answered => "consultation-answered",
-            ConsultationStep::Joined => "consultation-joined",
-            ConsultationStep::Ended => "consultation-ended",
-        },
-        What::FlowEntered { .. } => "flow-entered",
-        What::FlowLeft { .. } => "flow-left",
-        What::ContactRated { .. } => "contact-rated",
-        What::AnnouncementSwitched { .. } => "announcement",
-        What::Recording { event, .. } => match event {
-            RecordingEvent::Begun => "recording-begun",
-            RecordingEvent::Paused => "recording-paused",
-            RecordingEvent::Resumed => "recording-resumed",
-            RecordingEvent::Ready { .. } => "recording-ready",
-            RecordingEvent::Missed(_) => "recording-missed",
-            RecordingEvent::Erased => "recording-erased",
-        },
-        What::Supervision { .. } => "supervision",
-        What::HelpAsked { .. } => "help-asked",
-        What::OutgoingBegun { .. } => "outgoing-begun",
-        What::OutgoingAnswered { .. } => "outgoing-answered",
-        What::OutgoingEnded { .. } => "outgoing-ended",
-        What::LimitReached { .. } => "limit-reached",
-        What::Promise { .. } => "promise",
-        What::Emergency(call) => emergency_kind(call),
-        What::OutcomeGiven { .. } => "outcome-given",
-        What::ContactErased { .. } => "contact-erased",
-    }
-}
-
 /// A state in a word, with its reason.
 fn stands(standing: &Standing) -> (String, String) {
     match standing {
@@ -661,7 +530,7 @@ mod tests {
         time::{ClusterTime, UtcMillis},
     };
 
-    use super::*;
+    use super::{super::kinds::KINDS, *};
 
     // Goal: events stand where their row says, with its tenant's name; a caller's number is shown to those
     // only who asked for it, and each kind has a name that can be asked for.

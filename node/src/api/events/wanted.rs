@@ -7,7 +7,7 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::time::ClusterTime;
 use tonic::Status;
 
-use super::{chunk::Prepared, records};
+use super::{chunk::Prepared, kinds::KINDS};
 use crate::api::tenancy::SOMEBODY;
 
 /// Whose events somebody sees.
@@ -33,11 +33,11 @@ pub(crate) struct Wanted {
 
 /// Refuses a kind of event that does not exist.
 pub(crate) fn kinds(asked: &[String]) -> Result<BTreeSet<String>, Status> {
-    match asked.iter().find(|kind| !records::KINDS.contains(&kind.as_str())) {
+    match asked.iter().find(|kind| !KINDS.contains(&kind.as_str())) {
         None => Ok(asked.iter().cloned().collect()),
         Some(kind) => Err(Status::invalid_argument(format!(
             "{kind:?} is not a kind of event; the kinds are {}",
-            records::KINDS.join(", ")
+            KINDS.join(", ")
         ))),
     }
 }
