@@ -23,7 +23,7 @@ use tandem_proto::{
         Node, QueueTotals, Quorum, RemoveNodeReply, RemoveNodeRequest, SetRoleReply,
         SetRoleRequest, StatusReply, StatusRequest, TransferLeaderReply, TransferLeaderRequest,
     },
-    cluster::v1::{self as wire, HandOverRequest},
+    cluster::v1 as wire,
 };
 use tandem_raft_store::OpenError;
 use tandem_routing::{entity::LoginState, ids::SiteId, name::Name, settings::Value};
@@ -45,7 +45,7 @@ use crate::{
             followers, links,
             takes_calls::{self, Answer, Takes},
         },
-        transport::{from_leader, micros},
+        transport::micros,
     },
     rpc::cluster_server::Cluster,
 };
@@ -191,18 +191,7 @@ impl Cluster for Api {
         &self,
         request: Request<TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderReply>, Status> {
-        let asked = request.into_inner();
-        let core = self.core()?;
-        let leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
-        let to = NodeId(asked.to);
-        let leader = if leader == core.member.node {
-            leadership::hand_over(&core, to).await?.0
-        } else {
-            let (mut client, disk) = core.peer(leader)?;
-            let message = HandOverRequest { to: to.0 };
-            let reply = client.hand_over(core.signed(leader, disk, message)).await;
-            reply.map_err(from_leader)?.into_inner().leader
-        };
+        let leader = leadership::give_to(&*self.core()?, NodeId(request.into_inner().to)).await?.0;
         self.note_done(Thing::named("node", leader, [("role", "leader".into())]));
         Ok(Response::new(TransferLeaderReply { leader }))
     }

@@ -4,22 +4,25 @@ use std::sync::Arc;
 
 use openraft::{raft::TransferLeaderRequest, type_config::async_runtime::watch::WatchReceiver};
 use tandem_cluster::ids::NodeId;
+use tandem_proto::cluster::v1::HandOverRequest;
 use tonic::Status;
 
 use crate::cluster::{
     consensus::{Core, STEP_WITHIN},
     liveness::Health,
-    transport::not_leader,
+    transport::{from_leader, named_leader, not_leader},
 };
 
 /// The most entries that a successor may lag behind.
 const LAG_MAX: u64 = 1_000;
+/// The cluster decides nothing during an election, so one request causes only so many.
+const ELECTIONS_MAX: u32 = 4;
 
 /// Transfers leadership to another voter; call it on the leader. Does nothing when `to` already leads.
 ///
 /// # Errors
 /// FAILED_PRECONDITION when the node does not vote or is not up: it could not take over, and the cluster would have no
-/// leader meanwhile.
+/// leader meanwhile. The same, naming the leader, when another node wins the election.
 pub(crate) async fn hand_over(core: &Core, to: NodeId) -> Result<NodeId, Status> {
     if !core.raft.is_leader() {
         let leader = core.leader().filter(|leader| *leader != core.member.node);
@@ -36,21 +39,54 @@ pub(crate) async fn hand_over(core: &Core, to: NodeId) -> Result<NodeId, Status>
             "{to} is not up: it cannot lead; nothing was changed"
         )));
     }
+    let term = core.raft.metrics().borrow_watched().current_term;
     core.raft
         .trigger()
         .transfer_leader(to.0)
         .await
         .map_err(|error| Status::unavailable(error.to_string()))?;
-    core.raft.wait(Some(STEP_WITHIN)).current_leader(to.0, "leadership transfer").await.map_err(
-        |_| {
-            // The leader may have stepped down for it by now.
-            Status::unknown(format!(
-                "{to} has not taken over leadership in time, and it is not known whether it will: its \
-                 log may be behind; look with `tandem cluster status`"
-            ))
-        },
-    )?;
-    Ok(to)
+    let wait = core.raft.wait(Some(STEP_WITHIN));
+    let elected = wait.metrics(
+        |now| now.current_term > term && now.current_leader.is_some(),
+        "leadership transfer",
+    );
+    let elected = elected.await.map_err(|_| {
+        // The leader may have stepped down for it by now.
+        Status::unknown(format!(
+            "{to} has not taken over leadership in time, and it is not known whether it will: its \
+             log may be behind; look with `tandem cluster status`"
+        ))
+    })?;
+    match elected.current_leader.map(NodeId) {
+        Some(leader) if leader == to => Ok(to),
+        other => Err(not_leader(other)),
+    }
+}
+
+/// Makes a node the leader; call it on any member.
+///
+/// A transfer is an election, which another node wins if the chosen one stalls for a moment. The winner is then asked in turn.
+///
+/// # Errors
+/// Those of [`hand_over`], and UNAVAILABLE when there is no leader to ask, or others keep winning.
+pub(crate) async fn give_to(core: &Core, to: NodeId) -> Result<NodeId, Status> {
+    let mut leader = core.leader().ok_or_else(|| Status::unavailable("no leader is known now"))?;
+    for _ in 0..ELECTIONS_MAX {
+        let done = if leader == core.member.node {
+            hand_over(core, to).await
+        } else {
+            let (mut client, disk) = core.peer(leader)?;
+            let reply = client.hand_over(core.signed(leader, disk, HandOverRequest { to: to.0 }));
+            reply.await.map(|reply| NodeId(reply.into_inner().leader))
+        };
+        match done.as_ref().err().and_then(named_leader).flatten() {
+            Some(winner) => leader = winner,
+            None => return done.map_err(from_leader),
+        }
+    }
+    Err(Status::unavailable(format!(
+        "{to} has lost {ELECTIONS_MAX} elections, and {leader} leads; look whether {to} is slow with `tandem cluster status`"
+    )))
 }
 
 /// Whether this node leads but is not among the new voters, because it was elected in the middle of a change. It must
