@@ -179,13 +179,16 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
     let known = core.store.read(|replica, _| {
         replica.0.nodes().get(&core.member.node).map_or(Epoch(0), |row| row.epoch)
     });
-    let boot = |last| BootId::after(last, crate::entropy::random_u64());
-    let mut register = register_command(core, config, boot(known));
+    let boot_after = |last| BootId::after(last, crate::entropy::random_u64());
+    let mut boot = boot_after(known);
     let mut said = None;
     loop {
         // Catch up before registering: the cluster assigns callers and agents at once, and they would wait for this
         // node's log. A non-member goes ahead, so that the rejection tells it why.
         let missing = match core.linearize().await {
+            Ok(()) if core.store.read(|replica, _| replica.0.nodes().is_empty()) => {
+                Some("the founding of the cluster")
+            }
             Ok(()) | Err(ReadError::NotMember) => None,
             Err(ReadError::Behind) => Some("the newest part of the log"),
             Err(ReadError::NoQuorum) => Some("a quorum"),
@@ -198,10 +201,12 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
             tokio::time::sleep(RETRY_AFTER).await;
             continue;
         }
+        // What a node may say of itself depends on the machine version, which a newcomer knows only now.
+        let register = register_command(core, config, boot);
         let command = if core.alone.is_serving() {
-            core.store.read(|replica, _| replica.0.registration_alone(register.clone()))
+            core.store.read(|replica, _| replica.0.registration_alone(register))
         } else {
-            Command::RegisterNode(register.clone())
+            Command::RegisterNode(register)
         };
         let tried = core.proposer.propose_unregistered(command, REGISTER_WITHIN).await;
         match tried {
@@ -219,7 +224,7 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
             }
             Ok(Err(Rejection::LifeMustBeTheLast { epoch, .. })) => {
                 // This node's log is behind, or an earlier try succeeded and its reply was lost.
-                register = register_command(core, config, boot(epoch));
+                boot = boot_after(epoch);
             }
             Ok(Err(Rejection::NodeMustBeMember(_))) => {
                 // A newcomer's admission is still in flight.
