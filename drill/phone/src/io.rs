@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::media::StreamId;
 use crate::report::CallKey;
+use crate::sip::SipUri;
 
 /// How SIP travels.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,6 +21,8 @@ pub enum Transport {
     Udp,
     /// Connections.
     Tcp,
+    /// Encrypted connections, which need [`crate::WorldOptions::tls`].
+    Tls,
 }
 
 impl Transport {
@@ -28,6 +31,16 @@ impl Transport {
         match self {
             Self::Udp => "UDP",
             Self::Tcp => "TCP",
+            Self::Tls => "TLS",
+        }
+    }
+
+    /// The same URI, saying that it is reached in this way.
+    pub(crate) fn named_in(self, uri: SipUri) -> SipUri {
+        match self {
+            Self::Udp => uri,
+            Self::Tcp => uri.with_param("transport", Some("tcp")),
+            Self::Tls => uri.with_param("transport", Some("tls")),
         }
     }
 }
@@ -36,7 +49,7 @@ impl Transport {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct EndpointId(pub(crate) u32);
 
-/// From which socket to whom. A TCP connection is named by its remote address.
+/// From which socket to whom. A connection is named by its remote address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Flow {
     pub(crate) endpoint: EndpointId,

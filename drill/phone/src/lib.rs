@@ -1,7 +1,7 @@
 //! `tandem-phone`: the callers' and agents' honest view.
 //!
 //! Dozens of agents' phones and hundreds of trunk callers live in one process, with real SIP over
-//! UDP or TCP and real RTP, and report exactly what a human or a carrier would have experienced:
+//! UDP, TCP or TLS and real RTP or SRTP, and report exactly what a human or a carrier would have experienced:
 //! who heard whom and when, every pause in the audio, every packet lost, every re-INVITE of a
 //! takeover. The crate shares no code with the system that it judges.
 //!
@@ -65,7 +65,9 @@ pub use report::{
 pub use time::RunTime;
 pub use transaction::SipTimers;
 pub use ua::{
-    AfterAnswer, AnswerPolicy, AudioConfig, CallPlan, CallerConfig, FailoverIdentity, HangUp,
-    IncomingCall, KeepAlive, Patience, PhoneConfig, RtcpOffer, Server, Vanish,
+    AfterAnswer, AnswerPolicy, AudioConfig, CallPlan, CallerConfig, Encryption, FailoverIdentity,
+    HangUp, IncomingCall, KeepAlive, Patience, PhoneConfig, RtcpOffer, Server, Vanish,
 };
-pub use world::{Call, Caller, EventStream, Phone, PhoneReport, World, WorldOptions, WorldReport};
+pub use world::{
+    Call, Caller, EventStream, Phone, PhoneReport, Tls, World, WorldOptions, WorldReport,
+};

@@ -1,5 +1,7 @@
 //! One call's audio, both ways, with its RTCP.
 
+use std::borrow::Cow;
+use std::io;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
@@ -10,6 +12,7 @@ use super::rtcp::{
     Ending, ReportBlock, RtcpPacket, SenderInfo, is_rtcp, parse_compound, write_compound,
 };
 use super::sender::{PACKET_BYTES_MAX, RtpSender};
+use super::srtp::{Keys, Srtp};
 use super::stalls::Stalls;
 use super::tone::KnownSound;
 use super::{SendFormat, SenderTag, SentAudio, SourceCheck, StreamId, Talking};
@@ -18,7 +21,7 @@ use crate::io::Io;
 use crate::report::{Gap, MediaReport, RtcpReport};
 use crate::sip::RtpCodec;
 use crate::time::RunTime;
-use crate::ua::LegId;
+use crate::ua::{Encryption, LegId};
 
 /// CNAMEs kept.
 const CNAMES_MAX: usize = 8;
@@ -41,6 +44,7 @@ pub(crate) struct Negotiated {
     pub(crate) receive_event: Option<u8>,
     pub(crate) talking: Talking,
     pub(crate) listening: Listening,
+    pub(crate) keys: Option<Keys>,
 }
 
 /// How a stream begins.
@@ -49,6 +53,7 @@ pub(crate) struct StreamOptions {
     pub(crate) gap_ms_min: u64,
     pub(crate) rtcp_interval_ms: u64,
     pub(crate) check: SourceCheck,
+    pub(crate) encryption: Encryption,
     pub(crate) cname: String,
     /// NTP time of the run's start, 32.32.
     pub(crate) ntp_start: u64,
@@ -69,6 +74,7 @@ pub(crate) struct Stream {
     leg: LegId,
     sender: RtpSender,
     receiver: RtpReceiver,
+    srtp: Option<Srtp>,
     remote: Option<(SocketAddr, SocketAddr)>,
     cname: String,
     ntp_start: u64,
@@ -91,6 +97,7 @@ impl Stream {
             leg: options.leg,
             sender: options.sender,
             receiver: RtpReceiver::new(options.gap_ms_min, options.check, known_sounds),
+            srtp: (options.encryption == Encryption::Always).then(Srtp::default),
             remote: None,
             cname: options.cname,
             ntp_start: options.ntp_start,
@@ -148,6 +155,9 @@ impl Stream {
         stalls: &Stalls,
     ) -> Option<Gap> {
         self.remote = Some((negotiated.remote_rtp, negotiated.remote_rtcp));
+        if let Some((srtp, keys)) = self.srtp.as_mut().zip(negotiated.keys) {
+            srtp.agree(keys);
+        }
         if is_reachable(negotiated.remote_rtp) {
             self.receiver.set_signalled(now, negotiated.remote_rtp);
         }
@@ -180,11 +190,27 @@ impl Stream {
             self.take_rtcp(now, bytes);
             return Vec::new();
         }
-        self.receiver.take(now, source, bytes, stalls)
+        let Some(bytes) = self.decrypted(bytes) else { return Vec::new() };
+        self.receiver.take(now, source, &bytes, stalls)
+    }
+
+    fn decrypted<'a>(&mut self, packet: &'a [u8]) -> Option<Cow<'a, [u8]>> {
+        match &mut self.srtp {
+            Some(srtp) => Some(Cow::Owned(srtp.decrypt(packet)?.into())),
+            None => Some(Cow::Borrowed(packet)),
+        }
+    }
+
+    fn encrypted<'a>(&mut self, packet: &'a [u8]) -> io::Result<Cow<'a, [u8]>> {
+        match &mut self.srtp {
+            Some(srtp) => Ok(Cow::Owned(srtp.encrypt(packet)?.into())),
+            None => Ok(Cow::Borrowed(packet)),
+        }
     }
 
     pub(crate) fn take_rtcp(&mut self, now: RunTime, bytes: &[u8]) {
-        let Some(packets) = parse_compound(bytes) else {
+        let Some(bytes) = self.decrypted(bytes) else { return };
+        let Some(packets) = parse_compound(&bytes) else {
             self.rtcp.malformed += 1;
             return;
         };
@@ -240,7 +266,8 @@ impl Stream {
         if let Some(bytes) = packet
             && is_reachable(rtp)
         {
-            self.send_failures += u64::from(io.send_rtp(id, rtp, bytes).is_err());
+            let sent = self.encrypted(bytes).and_then(|bytes| io.send_rtp(id, rtp, &bytes));
+            self.send_failures += u64::from(sent.is_err());
         }
         if now >= self.rtcp_due {
             self.rtcp_due = now.plus_ms(self.rtcp_interval_ms);
@@ -270,10 +297,10 @@ impl Stream {
         let bytes = write_compound(self.sender.ssrc(), info, &blocks, &self.cname, ending);
         // With rtcp-mux both go by the RTP socket (RFC 5761).
         let is_shared = self.remote.is_some_and(|(rtp, rtcp)| rtp == rtcp);
-        let sent = match is_shared {
+        let sent = self.encrypted(&bytes).and_then(|bytes| match is_shared {
             true => io.send_rtp(id, to, &bytes),
             false => io.send_rtcp(id, to, &bytes),
-        };
+        });
         self.rtcp.sent += u64::from(sent.is_ok());
     }
 
@@ -311,6 +338,7 @@ impl Stream {
         let mut report = MediaReport {
             sent_packets: self.sender.sent_packets().into(),
             send_failures: self.send_failures,
+            unreadable_packets: self.srtp.as_ref().map_or(0, |srtp| srtp.unreadable_packets),
             rtcp: self.rtcp.clone(),
             own_stall_us: stalls.total_us() - self.stalls_before_us,
             ..MediaReport::default()

@@ -245,6 +245,9 @@ pub struct MediaReport {
     pub unsignalled_packets: u64,
     /// Datagrams that were no RTP.
     pub malformed_packets: u64,
+    /// Datagrams of an encrypted call that were altered, replayed or under an unknown key.
+    #[serde(default)]
+    pub unreadable_packets: u64,
     /// RTP with a payload type that was not negotiated; counted, not heard.
     pub unknown_payload_packets: u64,
     /// RTP while nothing was expected (held, or before the session).

@@ -11,6 +11,7 @@ mod header;
 mod message;
 mod method;
 mod received;
+mod sdes;
 mod sdp;
 mod uri;
 
@@ -21,10 +22,11 @@ pub use header::{CSeq, Via, header_param, split_list};
 pub use message::{Head, Message};
 pub use method::Method;
 pub use received::Received;
+pub(crate) use sdes::{CryptoLine, SrtpKey};
 pub use sdp::{
     AudioView, Direction, MediaDescription, Origin, RtpCodec, SdpError, SessionDescription,
 };
-pub(crate) use sdp::{RtcpMux, own_audio, refused};
+pub(crate) use sdp::{PLAIN_PROFILE, RtcpMux, SECURE_PROFILE, own_audio, refused};
 pub use uri::{Host, NameAddr, SipUri, Uri};
 
 /// Shortens something personal (a number, a name) for logs: the first and the last two characters.

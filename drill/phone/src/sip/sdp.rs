@@ -6,7 +6,11 @@ use std::net::{IpAddr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 
+use super::CryptoLine;
 use crate::limits::{SDP_LINES_MAX, SDP_MEDIA_MAX};
+
+pub(crate) const PLAIN_PROFILE: &str = "RTP/AVP";
+pub(crate) const SECURE_PROFILE: &str = "RTP/SAVP";
 
 /// Why a session description is refused; answer 488 or end the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,6 +34,9 @@ pub enum SdpError {
     /// No codec in common.
     #[error("neither PCMU nor PCMA is offered (or what the phone was told to use): no codec fits")]
     NoCodec,
+    /// The phone must encrypt, and has no key to do so.
+    #[error("the audio has no a=crypto line with AES_CM_128_HMAC_SHA1_80")]
+    NoKey,
 }
 
 /// The `o=` line.
@@ -145,6 +152,11 @@ impl MediaDescription {
         self.attributes.iter().filter(move |(n, _)| n == name).filter_map(|(_, v)| v.as_deref())
     }
 
+    /// The first key that the phone can use.
+    pub(crate) fn crypto_line(&self) -> Option<CryptoLine> {
+        self.attribute_values("crypto").find_map(CryptoLine::parse)
+    }
+
     fn has_attribute(&self, name: &str) -> bool {
         self.attributes.iter().any(|(n, _)| n == name)
     }
@@ -226,11 +238,21 @@ impl SessionDescription {
     /// # Errors
     /// `NoAudio`, `Connection`, or `NoCodec` when none of `allowed` is there.
     pub fn audio(&self, allowed: &[RtpCodec]) -> Result<AudioView, SdpError> {
+        self.audio_in(&[PLAIN_PROFILE], allowed)
+    }
+
+    pub(crate) fn audio_in(
+        &self,
+        profiles: &[&str],
+        allowed: &[RtpCodec],
+    ) -> Result<AudioView, SdpError> {
         let (index, section) = self
             .media
             .iter()
             .enumerate()
-            .find(|(_, m)| m.kind == "audio" && m.protocol == "RTP/AVP" && m.port != 0)
+            .find(|(_, m)| {
+                m.kind == "audio" && profiles.contains(&m.protocol.as_str()) && m.port != 0
+            })
             .ok_or(SdpError::NoAudio)?;
         let ip = section.connection.or(self.connection).ok_or(SdpError::Connection)?;
         let mut codecs = Vec::new();
@@ -402,7 +424,7 @@ pub(crate) fn own_audio(
     MediaDescription {
         kind: "audio".into(),
         port,
-        protocol: "RTP/AVP".into(),
+        protocol: PLAIN_PROFILE.into(),
         formats,
         connection: None,
         attributes,

@@ -184,7 +184,7 @@ impl Transactions {
             // Timer M.
             (true, true, _) => self.timing.give_up_ms(),
             // Timers D and K are zero on reliable transports.
-            (_, _, Transport::Tcp) => 0,
+            (_, _, Transport::Tcp | Transport::Tls) => 0,
             (true, false, Transport::Udp) => self.timing.give_up_ms().max(32_000),
             (false, _, Transport::Udp) => self.timing.t4_ms,
         };

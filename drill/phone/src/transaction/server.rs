@@ -217,7 +217,7 @@ impl Transactions {
 /// Over UDP by the Via, over TCP by the connection (RFC 3261 18.2.2).
 fn response_flow(request: &Received, flow: Flow) -> Option<Flow> {
     match flow.transport {
-        Transport::Tcp => Some(flow),
+        Transport::Tcp | Transport::Tls => Some(flow),
         Transport::Udp => request.via.response_address().map(|remote| Flow { remote, ..flow }),
     }
 }

@@ -29,6 +29,12 @@ impl Server {
     pub const fn tcp(address: SocketAddr) -> Self {
         Self { address, transport: Transport::Tcp }
     }
+
+    /// By TLS.
+    #[must_use]
+    pub const fn tls(address: SocketAddr) -> Self {
+        Self { address, transport: Transport::Tls }
+    }
 }
 
 /// What a phone does with an incoming call.
@@ -132,6 +138,15 @@ pub struct AudioConfig {
     pub rtcp: RtcpOffer,
     /// The sequence number of the first packet. `None`: a random one.
     pub first_sequence: Option<u16>,
+    pub encryption: Encryption,
+}
+
+/// Whether audio travels as SRTP.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Encryption {
+    Never,
+    /// A description without a key is refused.
+    Always,
 }
 
 impl Default for AudioConfig {
@@ -142,6 +157,7 @@ impl Default for AudioConfig {
             source_check: SourceCheck::SignalledOnly,
             rtcp: RtcpOffer::NextPort,
             first_sequence: None,
+            encryption: Encryption::Never,
         }
     }
 }
@@ -174,7 +190,7 @@ pub struct PhoneConfig {
     pub domain: Option<String>,
     /// Local SIP address; port 0 takes any. Phones that name the same address share its socket.
     pub listen: SocketAddr,
-    /// Also listen for TCP there, and say so in the Contact.
+    /// Also listen for TCP or TLS there, and say so in the Contact.
     pub transport: Transport,
     /// Asked lifetime of a registration, s.
     pub expires_s: u32,

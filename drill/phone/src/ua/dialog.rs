@@ -134,11 +134,11 @@ impl Dialog {
 pub(crate) fn flow_to(uri: &str, endpoint: EndpointId) -> Option<Flow> {
     let uri = Uri::parse(uri).ok()?;
     let sip = uri.as_sip()?;
-    let is_tcp = sip
-        .param("transport")
-        .flatten()
-        .is_some_and(|transport| transport.eq_ignore_ascii_case("tcp"));
-    let transport = if is_tcp { Transport::Tcp } else { Transport::Udp };
+    let named = sip.param("transport").flatten().unwrap_or_default();
+    let transport = [Transport::Tcp, Transport::Tls]
+        .into_iter()
+        .find(|transport| named.eq_ignore_ascii_case(transport.via_name()))
+        .unwrap_or(Transport::Udp);
     Some(Flow { endpoint, transport, remote: sip.socket_addr()? })
 }
 

@@ -27,8 +27,8 @@ use tokio::sync::broadcast;
 
 pub(crate) use asking::{Asker, Referral};
 pub use config::{
-    AfterAnswer, AnswerPolicy, AudioConfig, CallPlan, CallerConfig, FailoverIdentity, HangUp,
-    IncomingCall, KeepAlive, Patience, PhoneConfig, RtcpOffer, Server, Vanish,
+    AfterAnswer, AnswerPolicy, AudioConfig, CallPlan, CallerConfig, Encryption, FailoverIdentity,
+    HangUp, IncomingCall, KeepAlive, Patience, PhoneConfig, RtcpOffer, Server, Vanish,
 };
 pub(crate) use leg::{Leg, LegView};
 pub(crate) use phones::{CallerState, PhoneState, PhoneView};
@@ -410,6 +410,7 @@ impl Core {
             gap_ms_min: self.gap_ms_min,
             rtcp_interval_ms: self.rtcp_interval_ms,
             check: audio.source_check,
+            encryption: audio.encryption,
             cname: format!("{tag}@{ip}"),
             ntp_start: self.ntp_start,
             opened: self.now,

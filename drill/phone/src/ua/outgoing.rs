@@ -465,10 +465,7 @@ fn node_uri(number: &str, node: Server) -> String {
         params: Vec::new(),
         headers: None,
     };
-    match node.transport {
-        Transport::Udp => uri.to_string(),
-        Transport::Tcp => uri.with_param("transport", Some("tcp")).to_string(),
-    }
+    node.transport.named_in(uri).to_string()
 }
 
 /// The INVITE of a leg to a node.

@@ -279,8 +279,5 @@ pub(crate) fn contact_of(user: &str, address: SocketAddr, transport: Transport) 
         params: Vec::new(),
         headers: None,
     };
-    match transport {
-        Transport::Udp => format!("<{uri}>"),
-        Transport::Tcp => format!("<{}>", uri.with_param("transport", Some("tcp"))),
-    }
+    format!("<{}>", transport.named_in(uri))
 }

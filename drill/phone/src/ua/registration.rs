@@ -10,7 +10,7 @@ use super::phones::PhoneState;
 use super::{ALLOW, Core, PhoneId, PhoneTimer, Timer, TxUser};
 use crate::dice::Dice;
 use crate::event::EventKind;
-use crate::io::{Flow, Transport};
+use crate::io::Flow;
 use crate::limits::CHALLENGES_MAX;
 use crate::sip::{Challenge, DigestUse, Host, Message, Method, NameAddr, Received, SipUri};
 use crate::time::{RunTime, TimerId};
@@ -350,10 +350,7 @@ fn server_uri(user: Option<&str>, server: Server) -> String {
         params: Vec::new(),
         headers: None,
     };
-    match server.transport {
-        Transport::Udp => uri.to_string(),
-        Transport::Tcp => uri.with_param("transport", Some("tcp")).to_string(),
-    }
+    server.transport.named_in(uri).to_string()
 }
 
 /// The REGISTER of a phone.

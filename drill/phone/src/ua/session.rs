@@ -3,13 +3,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::config::{AudioConfig, RtcpOffer};
+use super::config::{AudioConfig, Encryption, RtcpOffer};
 use crate::dice::Dice;
-use crate::media::{Listening, Negotiated, SendFormat, StreamId, Talking};
+use crate::media::{Keys, Listening, Negotiated, SendFormat, StreamId, Talking};
 use crate::report::Anomaly;
 use crate::sip::{
-    AudioView, Direction, MediaDescription, Origin, RtcpMux, RtpCodec, SdpError,
-    SessionDescription, own_audio, refused,
+    AudioView, CryptoLine, Direction, MediaDescription, Origin, PLAIN_PROFILE, RtcpMux, RtpCodec,
+    SECURE_PROFILE, SdpError, SessionDescription, SrtpKey, own_audio, refused,
 };
 
 /// Payload type that offers give to telephone events.
@@ -23,6 +23,8 @@ pub(crate) struct Session {
     port: u16,
     codecs: Vec<RtpCodec>,
     rtcp: RtcpOffer,
+    /// What this side sends with, for the whole call. `None`: it sends in clear.
+    key: Option<SrtpKey>,
     session_id: u64,
     version: u64,
     /// The last description given, without its version, to raise that only on change (RFC 3264 8).
@@ -40,6 +42,8 @@ struct Remote {
     origin: Origin,
     text: String,
     rtp: SocketAddr,
+    profile: String,
+    crypto: Option<CryptoLine>,
 }
 
 /// What a description of the other side means.
@@ -67,6 +71,7 @@ impl Session {
             port,
             codecs: audio.codecs.clone(),
             rtcp: audio.rtcp,
+            key: (audio.encryption == Encryption::Always).then(|| SrtpKey::draw(dice)),
             // Fits the 63 bits that every reader of NTP-like ids can hold.
             session_id: dice.u64() >> 2,
             version: dice.below(1 << 31),
@@ -96,7 +101,7 @@ impl Session {
             RtcpOffer::Mux => RtcpMux::Shared,
             RtcpOffer::NextPort => RtcpMux::NextPort,
         };
-        let own = own_audio(self.port, &codecs, event, self.wanted, mux);
+        let own = self.with_key(own_audio(self.port, &codecs, event, self.wanted, mux));
         let index = self.audio_index();
         let mut media: Vec<MediaDescription> = self.sections.iter().map(refused).collect();
         match media.get_mut(index) {
@@ -104,6 +109,16 @@ impl Session {
             None => media.push(own),
         }
         self.describe(media)
+    }
+
+    /// Adds this side's key, under the profile and the tag that the other side has used last.
+    fn with_key(&self, mut audio: MediaDescription) -> MediaDescription {
+        let Some(key) = self.key else { return audio };
+        let remote = self.remote.as_ref();
+        let tag = remote.and_then(|remote| remote.crypto).map_or(1, |line| line.tag);
+        audio.protocol = remote.map_or(SECURE_PROFILE, |remote| &remote.profile).to_owned();
+        audio.attributes.push(("crypto".into(), Some(CryptoLine { tag, key }.to_string())));
+        audio
     }
 
     fn audio_index(&self) -> usize {
@@ -116,7 +131,8 @@ impl Session {
         let chosen = view.codecs.first().copied().unwrap_or((RtpCodec::Pcmu, 0));
         let mux = if view.rtcp_mux { RtcpMux::Shared } else { RtcpMux::NextPort };
         let direction = view.direction.answer(self.wanted);
-        let own = own_audio(self.port, &[chosen], view.telephone_event, direction, mux);
+        let own =
+            self.with_key(own_audio(self.port, &[chosen], view.telephone_event, direction, mux));
         let mut media: Vec<MediaDescription> = self.sections.iter().map(refused).collect();
         if let Some(section) = media.get_mut(view.index) {
             *section = own;
@@ -150,7 +166,9 @@ impl Session {
         } else {
             Listening::NotExpected
         };
+        let theirs = self.remote.as_ref().and_then(|remote| remote.crypto);
         Negotiated {
+            keys: self.key.zip(theirs).map(|(sending, line)| Keys { sending, receiving: line.key }),
             remote_rtp: view.rtp,
             remote_rtcp: view.rtcp,
             send: SendFormat { codec, payload_type, telephone_event: view.telephone_event },
@@ -164,7 +182,15 @@ impl Session {
     /// Reads the other side's description, and notes what is strange about it.
     pub(crate) fn heed(&mut self, body: &[u8]) -> Result<Heeded, SdpError> {
         let description = SessionDescription::parse(body)?;
-        let view = description.audio(&self.codecs)?;
+        // Keys may also come under the plain profile (RFC 8643).
+        let profiles: &[&str] =
+            if self.key.is_some() { &[SECURE_PROFILE, PLAIN_PROFILE] } else { &[PLAIN_PROFILE] };
+        let view = description.audio_in(profiles, &self.codecs)?;
+        let section = description.media.get(view.index).ok_or(SdpError::NoAudio)?;
+        let (profile, crypto) = (section.protocol.clone(), section.crypto_line());
+        if self.key.is_some() && crypto.is_none() {
+            return Err(SdpError::NoKey);
+        }
         let mut anomalies = Vec::new();
         let version = description.origin.version;
         let text = without_version(&description);
@@ -180,7 +206,8 @@ impl Session {
             }
         }
         let media_changed = before.is_some_and(|before| before.rtp != view.rtp);
-        self.remote = Some(Remote { origin: description.origin, text, rtp: view.rtp });
+        self.remote =
+            Some(Remote { origin: description.origin, text, rtp: view.rtp, profile, crypto });
         self.sections = description.media;
         let (media, direction) = (view.rtp, view.direction);
         Ok(Heeded { version, media, media_changed, direction, anomalies, view })
@@ -310,6 +337,26 @@ mod tests {
             let (_, negotiated) = session.answer(&heeded);
             assert_eq!((negotiated.talking, negotiated.listening), (talking, listening), "{tail}");
         }
+    }
+
+    // Goal: a phone that encrypts takes the one suite that it knows, under either profile, and never goes on in clear.
+    #[test]
+    fn keys_are_agreed_or_the_offer_is_refused() {
+        let audio = AudioConfig { encryption: Encryption::Always, ..AudioConfig::default() };
+        let ip = "127.0.0.2".parse().expect("address");
+        let mut session = Session::new(StreamId(1), ip, 40_000, &audio, &mut Dice::from_seed(1));
+        assert!(session.offer().contains("m=audio 40000 RTP/SAVP "));
+        let line =
+            |tag, suite| format!("a=crypto:{tag} {suite} inline:{}|2^31\r\n", "A".repeat(40));
+        let unknown = line(1, "AES_CM_128_HMAC_SHA1_32");
+        for keys in ["", &unknown] {
+            assert_eq!(session.heed(offer(1, 6_000, keys).as_bytes()).err(), Some(SdpError::NoKey));
+        }
+        let keys = unknown + &line(7, "AES_CM_128_HMAC_SHA1_80");
+        let heeded = session.heed(offer(1, 6_000, &keys).as_bytes()).expect("audio");
+        let (text, negotiated) = session.answer(&heeded);
+        assert!(text.contains(" RTP/AVP ") && text.contains("a=crypto:7 AES_CM_128"), "{text}");
+        assert!(negotiated.keys.is_some_and(|keys| keys.sending != keys.receiving));
     }
 
     // Goal: after an offer of this side, both codecs may come, and the answer's first is sent.

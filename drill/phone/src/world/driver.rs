@@ -152,7 +152,7 @@ async fn run(
         events,
     };
     let shared = Rc::new_cyclic(|weak| {
-        let net = Rc::new(Net::new(weak.clone(), options.media_ports));
+        let net = Rc::new(Net::new(weak.clone(), options.media_ports, options.tls));
         let core = RefCell::new(Core::new(core_options, Net::io(&net)));
         Shared {
             core,

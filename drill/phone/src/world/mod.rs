@@ -1,6 +1,7 @@
 //! The world: one thread with the sockets, the clock and the pacing loop, and the handles to it.
 
 mod call;
+mod connections;
 mod driver;
 mod net;
 mod phone;
@@ -28,6 +29,7 @@ use crate::report::{CallReport, EndCause};
 use crate::time::RunTime;
 use crate::transaction::SipTimers;
 use crate::ua::{CallerConfig, LegId, PhoneConfig, PhoneId};
+pub use connections::Tls;
 use driver::Shared;
 
 /// How a world begins.
@@ -54,6 +56,8 @@ pub struct WorldOptions {
     pub seed: Option<u64>,
     /// Moment that counts as the run's start, so that several worlds share one time line.
     pub started: Option<Instant>,
+    /// Needed for [`Transport::Tls`].
+    pub tls: Option<Tls>,
 }
 
 impl Default for WorldOptions {
@@ -69,6 +73,7 @@ impl Default for WorldOptions {
             hosts: BTreeMap::new(),
             seed: None,
             started: None,
+            tls: None,
         }
     }
 }

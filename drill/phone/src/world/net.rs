@@ -1,4 +1,4 @@
-//! Sockets: SIP over UDP and TCP, RTP and RTCP, and the tasks that read them.
+//! Sockets: those of SIP, RTP and RTCP, and the tasks that read datagrams.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -9,12 +9,12 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
+use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use super::Listen;
+use super::connections::{self, Opening, Tls};
 use super::driver::Shared;
 use crate::error::PhoneError;
 use crate::event::EventKind;
@@ -24,14 +24,11 @@ use crate::limits::{
     SIP_MESSAGE_BYTES_MAX,
 };
 use crate::media::StreamId;
-use crate::sip::Framer;
 
 /// Buffer of a SIP socket: a burst of hundreds of messages must fit.
 const SIP_SOCKET_BUFFER_BYTES: usize = 1 << 20;
-/// How long a connection may take to open.
-const CONNECT_MS_MAX: u64 = 5_000;
 /// Pause after a socket said something odd, so that a broken one cannot spin.
-const ERROR_PAUSE_MS: u64 = 10;
+pub(super) const ERROR_PAUSE_MS: u64 = 10;
 
 /// All sockets of a world.
 pub(crate) struct Net {
@@ -43,12 +40,14 @@ pub(crate) struct Net {
     files_pending: Cell<usize>,
     /// How often each SIP datagram leaves.
     copies: Cell<u32>,
+    tls: Option<Tls>,
 }
 
 struct EndpointSockets {
     udp: Rc<UdpSocket>,
     local: SocketAddr,
-    listens_tcp: bool,
+    /// Which connections its port takes. `Udp` stands for none.
+    transport: Transport,
     connections: BTreeMap<SocketAddr, Connection>,
     tasks: Vec<JoinHandle<()>>,
 }
@@ -77,7 +76,7 @@ impl Drop for EndpointSockets {
 }
 
 impl Net {
-    pub(crate) fn new(shared: Weak<Shared>, ports: RangeInclusive<u16>) -> Self {
+    pub(crate) fn new(shared: Weak<Shared>, ports: RangeInclusive<u16>, tls: Option<Tls>) -> Self {
         Self {
             shared,
             endpoints: RefCell::default(),
@@ -86,6 +85,7 @@ impl Net {
             ports,
             files_pending: Cell::new(0),
             copies: Cell::new(1),
+            tls,
         }
     }
 
@@ -114,13 +114,24 @@ impl Net {
         if listen.address.ip().is_unspecified() {
             return Err(failed(io::ErrorKind::AddrNotAvailable.into()));
         }
+        self.check_transport(listen.transport)?;
         let udp = bind_udp(listen.address, SIP_SOCKET_BUFFER_BYTES).map_err(failed)?;
         let local = udp.local_addr().map_err(failed)?;
         let tcp = match listen.transport {
             Transport::Udp => None,
-            Transport::Tcp => Some(listen_tcp(local).map_err(failed)?),
+            Transport::Tcp | Transport::Tls => Some(listen_tcp(local).map_err(failed)?),
         };
-        Ok(BoundEndpoint { udp, tcp, local })
+        Ok(BoundEndpoint { udp, tcp, local, transport: listen.transport })
+    }
+
+    fn check_transport(&self, transport: Transport) -> Result<(), PhoneError> {
+        if transport == Transport::Tls && self.tls.is_none() {
+            return Err(PhoneError::Setting {
+                what: "WorldOptions::tls",
+                why: "must be given for TLS",
+            });
+        }
+        Ok(())
     }
 
     /// Begins to read from what was bound.
@@ -128,25 +139,31 @@ impl Net {
         let udp = Rc::new(bound.udp);
         let reader = read_sip(self.shared.clone(), id, Rc::clone(&udp));
         let mut tasks = vec![tokio::task::spawn_local(reader)];
-        let listens_tcp = bound.tcp.is_some();
-        tasks.extend(
-            bound.tcp.map(|tcp| tokio::task::spawn_local(accept(self.shared.clone(), id, tcp))),
-        );
+        let transport = bound.transport;
+        let accept = |tcp| connections::accept(self.shared.clone(), id, transport, tcp);
+        tasks.extend(bound.tcp.map(accept).map(tokio::task::spawn_local));
         let (local, connections) = (bound.local, BTreeMap::new());
-        let sockets = EndpointSockets { udp, local, listens_tcp, connections, tasks };
+        let sockets = EndpointSockets { udp, local, transport, connections, tasks };
         self.endpoints.borrow_mut().insert(id, sockets);
     }
 
-    /// Listens for TCP too at a socket that only spoke UDP.
-    pub(crate) fn add_tcp(&self, id: EndpointId) -> Result<(), PhoneError> {
+    /// Takes connections too at a socket that only spoke UDP.
+    pub(crate) fn add_transport(
+        &self,
+        id: EndpointId,
+        transport: Transport,
+    ) -> Result<(), PhoneError> {
+        self.check_transport(transport)?;
         let mut endpoints = self.endpoints.borrow_mut();
-        let Some(sockets) = endpoints.get_mut(&id).filter(|sockets| !sockets.listens_tcp) else {
+        let Some(sockets) = endpoints.get_mut(&id) else { return Ok(()) };
+        if [Transport::Udp, sockets.transport].contains(&transport) {
             return Ok(());
-        };
+        }
         let address = sockets.local;
         let tcp = listen_tcp(address).map_err(|source| PhoneError::Listen { address, source })?;
-        sockets.listens_tcp = true;
-        sockets.tasks.push(tokio::task::spawn_local(accept(self.shared.clone(), id, tcp)));
+        sockets.transport = transport;
+        let accept = connections::accept(self.shared.clone(), id, transport, tcp);
+        sockets.tasks.push(tokio::task::spawn_local(accept));
         Ok(())
     }
 
@@ -184,39 +201,38 @@ impl Net {
     }
 
     fn send_stream(&self, flow: Flow, bytes: Bytes) {
-        let mut endpoints = self.endpoints.borrow_mut();
-        let Some(sockets) = endpoints.get_mut(&flow.endpoint) else { return };
-        if let Some(connection) = sockets.connections.get(&flow.remote) {
-            if connection.outgoing.try_send(bytes).is_err() {
-                tracing::warn!(to = %flow.remote, "a SIP connection takes no more: message dropped");
-            }
-            return;
+        let look = || {
+            let endpoints = self.endpoints.borrow();
+            let sockets = endpoints.get(&flow.endpoint)?;
+            let outgoing =
+                sockets.connections.get(&flow.remote).map(|known| known.outgoing.clone());
+            Some((sockets.local.ip(), outgoing))
+        };
+        if let Some((local, None)) = look()
+            && let Some(opening) = self.add_connection(flow)
+        {
+            tokio::task::spawn_local(connections::open(self.shared.clone(), local, opening));
         }
-        if sockets.connections.len() >= CONNECTIONS_MAX {
-            tracing::warn!(to = %flow.remote, "too many SIP connections: message dropped");
-            return;
+        let outgoing = look().and_then(|(_, outgoing)| outgoing);
+        if outgoing.is_none_or(|outgoing| outgoing.try_send(bytes).is_err()) {
+            tracing::warn!(to = %flow.remote, "no SIP connection takes a message, so it is dropped");
         }
-        let (outgoing, queue) = mpsc::channel(CONNECTION_QUEUE_MAX);
-        if outgoing.try_send(bytes).is_err() {
-            return;
-        }
-        let serial = next_serial();
-        sockets.connections.insert(flow.remote, Connection { outgoing, serial });
-        let ip = sockets.local.ip();
-        tokio::task::spawn_local(open_connection(self.shared.clone(), flow, ip, queue, serial));
     }
 
-    fn add_connection(&self, flow: Flow, outgoing: mpsc::Sender<Bytes>, serial: u64) -> bool {
+    /// `None` when there are too many, or when the world has no TLS for it.
+    pub(super) fn add_connection(&self, flow: Flow) -> Option<Opening> {
         let mut endpoints = self.endpoints.borrow_mut();
-        let Some(sockets) = endpoints.get_mut(&flow.endpoint) else { return false };
+        let sockets = endpoints.get_mut(&flow.endpoint)?;
         if sockets.connections.len() >= CONNECTIONS_MAX {
-            return false;
+            return None;
         }
+        let tls = if flow.transport == Transport::Tls { Some(self.tls.clone()?) } else { None };
+        let ((outgoing, queue), serial) = (mpsc::channel(CONNECTION_QUEUE_MAX), next_serial());
         sockets.connections.insert(flow.remote, Connection { outgoing, serial });
-        true
+        Some(Opening { flow, queue, serial, tls })
     }
 
-    fn remove_connection(&self, flow: Flow, serial: u64) {
+    pub(super) fn remove_connection(&self, flow: Flow, serial: u64) {
         let mut endpoints = self.endpoints.borrow_mut();
         let Some(sockets) = endpoints.get_mut(&flow.endpoint) else { return };
         if sockets.connections.get(&flow.remote).is_some_and(|known| known.serial == serial) {
@@ -229,6 +245,7 @@ impl Net {
 pub(crate) struct BoundEndpoint {
     udp: UdpSocket,
     tcp: Option<TcpListener>,
+    transport: Transport,
     pub(crate) local: SocketAddr,
 }
 
@@ -324,116 +341,12 @@ async fn read_media(shared: Weak<Shared>, id: StreamId, socket: Rc<UdpSocket>, k
     }
 }
 
-async fn accept(shared: Weak<Shared>, endpoint: EndpointId, listener: TcpListener) {
-    loop {
-        let accepted = listener.accept().await;
-        let Some(strong) = shared.upgrade() else { return };
-        match accepted {
-            Ok((stream, remote)) => {
-                let flow = Flow { endpoint, transport: Transport::Tcp, remote };
-                let (outgoing, queue) = mpsc::channel(CONNECTION_QUEUE_MAX);
-                let serial = next_serial();
-                if strong.net.add_connection(flow, outgoing, serial) {
-                    let task = run_connection(shared.clone(), flow, stream, queue, serial);
-                    tokio::task::spawn_local(task);
-                }
-            }
-            Err(error) => {
-                tracing::debug!(%error, "a SIP connection could not be accepted");
-                drop(strong);
-                tokio::time::sleep(Duration::from_millis(ERROR_PAUSE_MS)).await;
-            }
-        }
-    }
-}
-
-async fn open_connection(
-    shared: Weak<Shared>,
-    flow: Flow,
-    local: IpAddr,
-    queue: mpsc::Receiver<Bytes>,
-    serial: u64,
-) {
-    let limit = Duration::from_millis(CONNECT_MS_MAX);
-    match tokio::time::timeout(limit, connect(local, flow.remote)).await {
-        Ok(Ok(stream)) => run_connection(shared, flow, stream, queue, serial).await,
-        refused => {
-            tracing::debug!(to = %flow.remote, ?refused, "a SIP connection could not be opened");
-            connection_over(&shared, flow, serial);
-        }
-    }
-}
-
-async fn connect(local: IpAddr, remote: SocketAddr) -> io::Result<TcpStream> {
-    let socket = if remote.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-    socket.bind(SocketAddr::new(local, 0))?;
-    let stream = socket.connect(remote).await?;
-    stream.set_nodelay(true)?;
-    Ok(stream)
-}
-
-async fn run_connection(
-    shared: Weak<Shared>,
-    flow: Flow,
-    mut stream: TcpStream,
-    mut queue: mpsc::Receiver<Bytes>,
-    serial: u64,
-) {
-    let (mut reader, mut writer) = stream.split();
-    let mut framer = Framer::default();
-    let mut buffer = vec![0; 8_192];
-    loop {
-        tokio::select! {
-            read = reader.read(&mut buffer) => match read {
-                Ok(length @ 1..) => {
-                    framer.feed(&buffer[..length]);
-                    if !take_messages(&shared, flow, &mut framer) {
-                        break;
-                    }
-                }
-                Ok(0) | Err(_) => break,
-            },
-            bytes = queue.recv() => match bytes {
-                Some(bytes) if writer.write_all(&bytes).await.is_ok() => {}
-                _ => break,
-            },
-        }
-    }
-    connection_over(&shared, flow, serial);
-}
-
-/// Hands whole messages to the core; false when the stream cannot be trusted any more.
-fn take_messages(shared: &Weak<Shared>, flow: Flow, framer: &mut Framer) -> bool {
-    let Some(shared) = shared.upgrade() else { return false };
-    loop {
-        match framer.next_message() {
-            Ok(Some(message)) => {
-                let now = shared.now();
-                shared.with(|core| core.on_sip(now, flow, message));
-            }
-            Ok(None) => return true,
-            Err(error) => {
-                let now = shared.now();
-                shared.with(|core| core.on_malformed(now, flow, error));
-                return false;
-            }
-        }
-    }
-}
-
-fn connection_over(shared: &Weak<Shared>, flow: Flow, serial: u64) {
-    let Some(shared) = shared.upgrade() else { return };
-    shared.net.remove_connection(flow, serial);
-    let now = shared.now();
-    shared.with(|core| core.on_transport_failure(now, flow));
-}
-
 /// The core's view of the sockets.
 struct NetIo(Rc<Net>);
 
 impl Io for NetIo {
     fn send_sip(&mut self, flow: Flow, bytes: Bytes) {
-        if flow.transport == Transport::Tcp {
+        if flow.transport != Transport::Udp {
             return self.0.send_stream(flow, bytes);
         }
         let endpoints = self.0.endpoints.borrow();

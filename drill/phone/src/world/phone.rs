@@ -45,9 +45,7 @@ fn with_endpoint<T>(
     act: impl FnOnce(&Shared, EndpointId) -> Result<T, PhoneError>,
 ) -> Result<(T, SocketAddr), PhoneError> {
     if let Some(known) = shared.net.find_endpoint(listen.address) {
-        if listen.transport == crate::io::Transport::Tcp {
-            shared.net.add_tcp(known)?;
-        }
+        shared.net.add_transport(known, listen.transport)?;
         return Ok((act(shared, known)?, listen.address));
     }
     let bound = shared.net.bind(listen)?;
