@@ -140,3 +140,7 @@ pub const RECORDING_RULES_SINCE: u16 = 21;
 pub const STREAMS_SINCE: u16 = 21;
 /// A leg that a merge brings back after the majority has ended it always passes the majority's numbers.
 pub const REVIVED_LEGS_SINCE: u16 = 21;
+/// Test calls and drills can be encrypted.
+pub const ENCRYPTED_DRILLS_SINCE: u16 = 21;
+/// The majority minds a standby's calls whose audio or caller has left the site: their numbers, recordings and figures.
+pub const MOVED_CALLS_SINCE: u16 = 21;

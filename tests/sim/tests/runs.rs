@@ -24,6 +24,19 @@ const KEPT: &[(&str, &str)] = &[
         "pause-when-agents-change-sides",
         include_str!("../plans/pause-when-agents-change-sides.json"),
     ),
+    (
+        "pause-when-both-agents-are-lost",
+        include_str!("../plans/pause-when-both-agents-are-lost.json"),
+    ),
+    (
+        "copy-opens-again-after-its-merge",
+        include_str!("../plans/copy-opens-again-after-its-merge.json"),
+    ),
+    ("recording-begins-after-a-move", include_str!("../plans/recording-begins-after-a-move.json")),
+    (
+        "rescuers-take-the-callers-place",
+        include_str!("../plans/rescuers-take-the-callers-place.json"),
+    ),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     (
         "lone-site-leaves-a-pause-to-a-supervisor",

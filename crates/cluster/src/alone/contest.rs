@@ -8,7 +8,7 @@ use tandem_routing::{
     name::Name,
     table::Table,
     time::ClusterTime,
-    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, OTHER_SITES_SINCE},
+    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, MOVED_CALLS_SINCE, OTHER_SITES_SINCE},
 };
 
 use super::{Absence, Figure, FormerStandby, Past, Sums, lane};
@@ -252,7 +252,10 @@ impl Machine {
             return leg;
         };
         if self.absence_of(site).is_none() {
-            if self.standby_of(site).is_some() {
+            // A standby that has not heard the end of its merge opens its copy again, with all the calls that it has given back.
+            let may_be_in_a_copy = self.header().machine_version >= MOVED_CALLS_SINCE
+                && self.standby_of(self.site_of(leg.owner)) == Some(leg.owner.node);
+            if self.standby_of(site).is_some() || may_be_in_a_copy {
                 // The site may be alone and asking already, if there has been no leader to notice that.
                 self.leap(leg.id, Leap { epochs: 0, ..Leap::MAJORITY });
             }

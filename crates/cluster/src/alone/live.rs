@@ -393,6 +393,7 @@ impl Machine {
         let knows_less =
             has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard
                 || !claim.is_live && self.has_left_work_only_here(&theirs)
+                || !claim.is_live && self.may_go_on_elsewhere(&theirs)
                 || caller.is_some_and(|leg| self.is_outdated(&theirs, leg))
                 || claim.evidence != Evidence::Heard
                     && rows.one()?.is_some_and(|visit| self.has_longer_voicemail(&visit));

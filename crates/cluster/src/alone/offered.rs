@@ -86,6 +86,15 @@ impl Machine {
             && self.line_of(theirs.contact).is_none()
     }
 
+    /// True when a site has found a caller gone, while the call is contested with another site. Somebody else may be on the
+    /// line there, as rescuers are after the caller has hung up. If not, that contest comes to the same end.
+    pub(super) fn may_go_on_elsewhere(&self, theirs: &Contest) -> bool {
+        self.header().machine_version >= tandem_routing::versions::MOVED_CALLS_SINCE
+            && theirs.evidence == super::Evidence::Gone
+            && self.line_of(theirs.contact).is_some()
+            && self.contests.get(&theirs.contact).is_some_and(|ours| ours.site != theirs.site)
+    }
+
     /// What its queue counts for a site's contact, if the cluster has no place for it.
     pub(super) fn end_without_place(&self, contact: &Contact) -> Option<Figure> {
         if self.header().machine_version < MERGED_COURSE_SINCE || contact.is_placed() {

@@ -50,6 +50,10 @@ impl Machine {
                     self.end_former_agents_pause(contact);
                     self.colleague_found(contact, offer, events);
                 }
+                // The same command may have lost the new agent too. The caller then waits, and may read on.
+                Event::ContactTransferred { contact, .. } if self.is_connected(contact) => {
+                    self.end_former_agents_pause(contact);
+                }
                 Event::ColleagueReleased(contact) => self.third_failed(contact, events),
                 Event::CallFailed { contact, why } => self.placed_call_failed(contact, why),
                 Event::CallerReached(_)
@@ -64,6 +68,11 @@ impl Machine {
                 | Event::AgentChanged(_) => {}
             }
         }
+    }
+
+    fn is_connected(&self, contact: ContactId) -> bool {
+        let state = self.queue.contacts().get(&contact).map(|row| &row.state);
+        matches!(state, Some(tandem_routing::entity::ContactState::Connected { .. }))
     }
 
     fn open_agent_leg(

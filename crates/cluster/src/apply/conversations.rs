@@ -570,7 +570,6 @@ impl Machine {
             self.close_conversation(id, events);
             self.queue.transfer_to_colleague(id, events);
             self.follow_hold(id);
-            self.end_former_agents_pause(id);
         }
     }
 }

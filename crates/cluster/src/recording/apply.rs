@@ -3,10 +3,11 @@
 use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState, EndReason},
+    name::Name,
     settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
     table::{Row, RowChange, Was},
     time::Millis,
-    versions::RECORDING_RULES_SINCE,
+    versions::{MOVED_CALLS_SINCE, RECORDING_RULES_SINCE},
 };
 
 use super::{
@@ -98,6 +99,11 @@ impl Machine {
             let is_paused = self.monitorings.get(&id).is_some_and(CallMonitoring::is_paused)
                 || self.is_recording_forbidden(id)
                 || !is_talk && self.has_private_hold(id);
+            for relay in self.relays_left_behind(id, &media.relay) {
+                if row.relays.iter().all(|(known, _)| *known != relay) {
+                    row.relays.push((relay, length));
+                }
+            }
             row.follow_relay(media.relay, if is_paused { length } else { length + MOVE_TAKES });
         }
         self.follow_rules(&mut row);
@@ -115,6 +121,20 @@ impl Machine {
         if must_end && is_on_the_line {
             self.end_unrecorded(id, events);
         }
+    }
+
+    /// The relays of a site that is away, and from which the caller has moved to `present`. That site may record on, and
+    /// knows of no pause that begins here (invariant V2).
+    fn relays_left_behind(&self, id: ContactId, present: &Name) -> Vec<Name> {
+        let Some(contest) = self.contests().get(&id) else { return Vec::new() };
+        if self.header().machine_version < MOVED_CALLS_SINCE
+            || self.is_alone()
+            || self.node_of_relay(present).is_none_or(|node| node.site == contest.site)
+        {
+            return Vec::new();
+        }
+        let there = self.nodes().iter().filter(|node| node.site == contest.site);
+        there.filter_map(|node| Some(node.relay.as_ref()?.id.clone())).collect()
     }
 
     /// Gives a recording the rules of the queue in which its caller talks now.

@@ -29,7 +29,7 @@ use tandem_flow::trail::Mark;
 use tandem_routing::{
     entity::{Channel, ContactState, NotReadyReason, WorkState},
     time::ClusterTime,
-    versions::MERGED_COURSE_SINCE,
+    versions::{MERGED_COURSE_SINCE, MOVED_CALLS_SINCE},
 };
 
 use super::{
@@ -339,6 +339,10 @@ fn in_a_pause(
         // The other side of a cut may record an agent who is not in this side's conversation, until just after the merge.
         let is_named = running(machine, *contact)
             .is_some_and(|row| row.relays.iter().any(|(relay, _)| *relay == own.relay.record.id));
+        if !is_this_sides && !is_named && machine.header().machine_version < MOVED_CALLS_SINCE {
+            // The older rules do not end the audio of a relay that the caller has left before the recording began.
+            return None;
+        }
         let is_party = |from: &Place<'_>| {
             is_this_sides && is_named
                 || machine.legs().get(&from.leg()).is_some_and(|leg| leg.phase == LegPhase::Active)
