@@ -450,7 +450,12 @@ impl<'a> Noting<'a> {
 
     fn ended(&self, row: &Contact, reason: EndReason) -> (TenantId, What) {
         if let Some(callback) = &row.callback {
-            let (contact, queue, tries) = (row.id, self.queue(row.queue), callback.tries);
+            // The contact ends with its last try, before its row has counted that.
+            let has_last_try = reason == EndReason::NotReached
+                && self.machine.header().machine_version
+                    >= tandem_routing::versions::INTEGRATIONS_SINCE;
+            let tries = callback.tries.saturating_add(has_last_try.into());
+            let (contact, queue) = (row.id, self.queue(row.queue));
             let waited = row.waited(self.now());
             let what = What::CallbackEnded { contact, queue, reason, waited, tries };
             return (row.tenant, what);

@@ -4,12 +4,14 @@ use crate::common::{Sim, TENANT, answered, dialog, endpoint, media, name};
 use tandem_cluster::{
     calls::leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
     command::{Answered, Command, Evidence, LegEnd, Rejection, Reply},
+    feed::What,
     ids::{LegId, NodeId, OfferNumber},
     view::Goal,
 };
 use tandem_routing::{
     command::{Command as QueueCommand, DeclineCause, Readiness, Rejection as QueueRejection},
     entity::ContactState,
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     time::Millis,
 };
 
@@ -151,4 +153,23 @@ fn the_caller_is_not_reached() {
         }
         assert!(sim.machine.indexes_are_true());
     }
+}
+
+// Goal: the event that ends a callback counts the try with which it has ended.
+#[test]
+fn the_last_try_counts() {
+    let (mut sim, _, leg) = being_called();
+    let changes =
+        vec![Change { key: "callback.tries".to_owned(), edit: Edit::Set(Value::Whole(1)) }];
+    let spec = SettingsSpec {
+        kind: Kind::Queue,
+        name: name("sales"),
+        changes,
+        if_missing: IfMissing::Create,
+    };
+    sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }).unwrap();
+    let failed = Command::LegFailed(sim.fact(leg.id, DeclineCause::Busy));
+    sim.propose(3, failed).unwrap();
+    let mut records = sim.feed_rows().into_iter().flat_map(|row| row.records);
+    assert!(records.any(|record| matches!(record.what, What::CallbackEnded { tries: 1, .. })));
 }
