@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    net::{IpAddr, SocketAddr, UdpSocket},
+    net::{IpAddr, SocketAddr, TcpListener, UdpSocket},
     ops::RangeInclusive,
     sync::{
         Arc,
@@ -13,9 +13,11 @@ use std::{
 use anyhow::{Context, Result};
 use futures_util::future::join_all;
 use tandem_phone::{
-    AnswerPolicy, Call, CallPlan, CallReport, Caller, CallerConfig, EndCause, KeepAlive, Phone,
-    PhoneConfig, Server, World, WorldOptions,
+    AnswerPolicy, AudioConfig, Call, CallPlan, CallReport, Caller, CallerConfig, Encryption,
+    EndCause, KeepAlive, Phone, PhoneConfig, Server, Transport, World, WorldOptions,
 };
+
+pub use tandem_phone::Tls;
 
 use crate::{
     check::{AgentFacts, AgentLeg, CallerLeg, Evidence},
@@ -59,6 +61,8 @@ pub struct Setup {
     pub address: IpAddr,
     pub ports: RangeInclusive<u16>,
     pub doors: Vec<Door>,
+    /// With it the doors are ports for SIP over TLS, and all audio is SRTP.
+    pub tls: Option<Tls>,
     /// Stands before an agent's name in the user of their phone.
     pub user_prefix: String,
     pub proof_header: &'static str,
@@ -76,18 +80,41 @@ impl Setup {
     /// All doors, beginning with this one.
     fn doors_from(&self, first: usize) -> Vec<Server> {
         let doors = self.doors.iter().cycle().skip(first).take(self.doors.len());
-        doors.map(|door| Server::udp(door.sip)).collect()
+        doors.map(|door| Server { address: door.sip, transport: self.transport() }).collect()
+    }
+
+    const fn transport(&self) -> Transport {
+        if self.tls.is_some() { Transport::Tls } else { Transport::Udp }
+    }
+
+    fn audio(&self) -> AudioConfig {
+        let encryption = if self.tls.is_some() { Encryption::Always } else { Encryption::Never };
+        AudioConfig { encryption, ..AudioConfig::default() }
+    }
+
+    /// What to check when the phones get no answer from a node.
+    const fn ports_to_check(&self) -> &'static str {
+        if self.tls.is_some() {
+            "A firewall may block SIP over TLS between them, or the certificate of its [sip] tls may be out of date."
+        } else {
+            "A firewall may block SIP between them, or [drill] ports on that host."
+        }
     }
 
     fn node_at(&self, sip: SocketAddr) -> String {
+        // A node opens connections from other ports than its own.
         let door = self.doors.iter().find(|door| door.sip == sip);
+        let door = door.or_else(|| self.doors.iter().find(|door| door.sip.ip() == sip.ip()));
         door.map_or_else(|| sip.to_string(), |door| door.node.clone())
     }
 
     /// An odd port from the top, far from those that audio takes first.
     fn free_address(&self) -> Result<SocketAddr> {
         let mut all = self.ports.clone().rev().filter(|port| port % 2 == 1);
-        let port = all.find(|port| UdpSocket::bind((self.address, *port)).is_ok());
+        let port = all.find(|port| {
+            let at = (self.address, *port);
+            UdpSocket::bind(at).is_ok() && (self.tls.is_none() || TcpListener::bind(at).is_ok())
+        });
         let port = port.with_context(|| {
             format!(
                 "no port of [drill] ports is free at {} on the host of {}",
@@ -125,6 +152,7 @@ impl Phones {
         let options = WorldOptions {
             media_ports: setup.ports.clone(),
             gap_ms_min: GAP_MS_MIN,
+            tls: setup.tls.clone(),
             ..WorldOptions::default()
         };
         let (world, listen) = (World::start(options).await?, setup.free_address()?);
@@ -140,6 +168,8 @@ impl Phones {
                     keep_alive: KeepAlive::Options { every_ms: 2_000 },
                     failover_after_ms: Some(FAILOVER_MS),
                     retry_after_ms: 500,
+                    transport: setup.transport(),
+                    audio: setup.audio(),
                     ..PhoneConfig::new(name, &user, listen)
                         .registering(&(setup.secret_of)(&user), registrars)
                         .with_policy(AnswerPolicy::answer_after(50))
@@ -152,6 +182,7 @@ impl Phones {
         let config = CallerConfig {
             failover_after_ms: Some(FAILOVER_MS),
             progress_after_ms: Some(PROGRESS_MS),
+            audio: setup.audio(),
             ..CallerConfig::new("test-call", setup.free_address()?, setup.doors_from(0))
         };
         let caller = world.caller(config).await?;
@@ -166,9 +197,9 @@ impl Phones {
             let door = self.setup.doors.get(*door)?;
             (phone.wait_registered(REGISTER_MS_MAX).await.ok() != Some(door.sip)).then(|| {
                 format!(
-                    "A test phone on the host of {} cannot register at {} ({}). Check the firewalls for SIP and for [drill] ports, \
-                     and that all nodes have the same realm and cluster key.",
-                    self.setup.host, door.node, door.sip
+                    "A test phone on the host of {} cannot register at {} ({}). {} Also check that all nodes have the same realm \
+                     and cluster key.",
+                    self.setup.host, door.node, door.sip, self.setup.ports_to_check()
                 )
             })
         };
@@ -230,7 +261,12 @@ impl Phones {
     /// The first thing that went wrong in a call whose ends have not heard each other.
     fn cause(&self, caller: &CallReport, leg: Option<&AgentLeg>, entry: &str, far: &str) -> String {
         let host = format!("the host of {}", self.setup.host);
-        let no_rtp = |node: &str| {
+        let no_rtp = |node: &str, by: &CallReport| {
+            if by.media.unreadable_packets > 0 {
+                return format!(
+                    "Audio from the relay of {node} reaches {host}, but the agreed key does not open it. A device between them may alter it."
+                );
+            }
             format!(
                 "No audio from the relay of {node} reaches {host}. A firewall may block RTP between them."
             )
@@ -243,13 +279,13 @@ impl Phones {
                     )
                 }
                 _ => format!(
-                    "{entry} does not answer a test call from {host}. A firewall may block SIP between them, or [drill] ports \
-                     on that host."
+                    "{entry} does not answer a test call from {host}. {}",
+                    self.setup.ports_to_check()
                 ),
             };
         }
         if caller.media.received_packets == 0 {
-            return no_rtp(entry);
+            return no_rtp(entry, caller);
         }
         let Some(leg) = leg else {
             return format!(
@@ -257,7 +293,7 @@ impl Phones {
             );
         };
         if leg.report.media.received_packets == 0 {
-            return no_rtp(far);
+            return no_rtp(far, &leg.report);
         }
         let (from, to) =
             if leg.report.hears(caller.sender_tag) { (far, entry) } else { (entry, far) };

@@ -112,9 +112,9 @@ where
 /// The [`Exit`] that the node would end with.
 pub fn check(file: &Path) -> Result<(), Exit> {
     let config = node_config::load(file).map_err(|error| Exit::Config(error.to_string()))?;
-    config.tls.of_node(&config.node.name).map_err(security)?;
+    let tls = config.tls.of_node(&config.node.name).map_err(security)?;
     web::check(&config)?;
-    crate::edge::SipTls::new(&config)?;
+    crate::edge::SipTls::new(&config, tls)?;
     outbound::Client::new(&config)?;
     if config.node.start_relay == StartRelay::Node {
         let relay = config.relay.relay_id().map_err(|error| Exit::Config(error.to_string()))?;
@@ -144,8 +144,8 @@ where
     let cluster = listen("[cluster] listen", config.cluster.listen)?;
     let api = listen("[api] listen", config.api.listen)?;
     let outbound = outbound::Client::new(&config)?;
-    let sockets =
-        Sockets::bind(&config, &thread, Asker::new(&config, outbound.clone(), key.clone()))?;
+    let asker = Asker::new(&config, outbound.clone(), key.clone());
+    let sockets = Sockets::bind(&config, &thread, tls.clone(), asker)?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.clone())?;
     let web = web::Server::bind(&config)?;

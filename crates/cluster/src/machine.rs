@@ -44,7 +44,7 @@ use crate::{
     configuration::ConfigurationVersion,
     conversion::Conversion,
     declared::machine_tables,
-    drills::{Drill, DrillSchedule, StepReport, TestCalls},
+    drills::{Drill, DrillSchedule, EncryptedTestCalls, StepReport, TestCalls},
     feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls},
     history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
@@ -231,6 +231,7 @@ machine_tables! {
             wrong_codes: WrongCodes { alone: Read, erasure: NoCaller, index: Plain, call: None },
             webhook_headers: WebhookHeader { alone: Read, erasure: NoCaller, index: Plain, call: None },
             leg_streams: LegStreams { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
+            encrypted_test_calls: EncryptedTestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -4,6 +4,7 @@
 pub(crate) mod alone;
 pub(crate) mod callers;
 pub(crate) mod choices;
+pub(crate) mod encryption;
 mod evidence;
 mod judgement;
 mod local_fault;

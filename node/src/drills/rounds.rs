@@ -29,7 +29,7 @@ use tandem_routing::{
     name::Name,
 };
 
-use super::{Drills, alone, peers, propose};
+use super::{Drills, alone, encryption, peers, propose};
 use crate::{
     cluster::consensus::Core,
     entropy::random_bytes,
@@ -124,7 +124,7 @@ impl Drills {
     pub(super) async fn phones(
         &self,
         core: &Core,
-        doors: Vec<Door>,
+        mut doors: Vec<Door>,
         lines: &[Line],
         avoided: Option<&Name>,
     ) -> Result<Phones> {
@@ -132,6 +132,12 @@ impl Drills {
             .store
             .read(|replica, _| home_of_test_agents(replica.0.queue().sites().iter(), avoided));
         let (config, user_prefix) = (self.config(), format!("{}+", TenantId::TESTS_NAME));
+        let tls = if core.store.read(|replica, _| replica.0.are_test_calls_encrypted()) {
+            core.store.read(|replica, _| encryption::use_ports(&replica.0, &mut doors))?;
+            Some(encryption::of_phones(config)?)
+        } else {
+            None
+        };
         let realm = &config.sip.realm;
         let agent = |(name, _): &(String, usize)| {
             let user = format!("{user_prefix}{name}");
@@ -169,6 +175,7 @@ impl Drills {
             address,
             ports: config.drill.ports()?,
             doors,
+            tls,
             user_prefix,
             proof_header: PROOF_HEADER,
             secret_of: Arc::new(move |text| secret_of(&key, text)),

@@ -120,6 +120,9 @@ impl Run<'_> {
 
     async fn follow(&mut self, mut runner: Runner) -> Verdict {
         self.note("Phase: check");
+        if self.core.store.read(|replica, _| replica.0.are_test_calls_encrypted()) {
+            self.note("All test calls use TLS and SRTP");
+        }
         loop {
             let order = self.next_order(&mut runner);
             match self.carry_out(order, &mut runner).await {

@@ -59,6 +59,7 @@ impl Sockets {
     pub fn bind(
         config: &crate::node_config::Config,
         thread: &tokio::runtime::Handle,
+        cluster: tandem_common::tls::Credentials,
         asker: ask::Asker,
     ) -> Result<Self, crate::exit::Exit> {
         let udp = {
@@ -68,7 +69,7 @@ impl Sockets {
         Ok(Self {
             asker,
             udp,
-            tcp: TcpEdge::bind(&config.sip, SipTls::new(config)?)?,
+            tcp: TcpEdge::bind(&config.sip, SipTls::new(config, cluster)?)?,
             name_servers: config.sip.name_servers.clone(),
             names: dns::Memory::default(),
         })

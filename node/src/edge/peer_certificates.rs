@@ -16,7 +16,10 @@ use rustls::{
     },
 };
 use sha2::{Digest, Sha256};
-use tandem_common::tls::provider;
+use tandem_common::{
+    identity::{PeerIdentity, Role},
+    tls::{Credentials, provider},
+};
 use tandem_routing::trunk::Fingerprint;
 use webpki::{EndEntityCert, KeyUsage};
 use x509_parser::{
@@ -32,6 +35,8 @@ pub(super) enum Accepted {
     /// It has this name, and we trust its authority.
     Name(ServerName<'static>),
     Pinned(Fingerprint),
+    /// It is that of a node of this cluster, which the test phones on its host show.
+    TestPhone,
 }
 
 /// Whether a certificate's authorities may vouch only for certain names.
@@ -46,11 +51,25 @@ enum Constraints {
 pub(super) struct Verifier {
     authorities: Arc<RootCertStore>,
     accepted: Vec<Accepted>,
+    /// Knows the nodes, if test phones are accepted.
+    cluster: Option<Credentials>,
 }
 
 impl Verifier {
     pub(super) fn new(authorities: Arc<RootCertStore>, accepted: Vec<Accepted>) -> Self {
-        Self { authorities, accepted }
+        Self { authorities, accepted, cluster: None }
+    }
+
+    pub(super) fn in_cluster(self, cluster: &Credentials) -> Self {
+        let cluster = self.accepted.contains(&Accepted::TestPhone).then(|| cluster.clone());
+        Self { cluster, ..self }
+    }
+
+    fn is_test_phone(&self, shown: &CertificateDer<'_>, chain: &[CertificateDer<'_>]) -> bool {
+        let Some(cluster) = &self.cluster else { return false };
+        let whole = [shown].into_iter().chain(chain).map(|one| one.clone().into_owned());
+        PeerIdentity::from_der(shown).is_ok_and(|peer| peer.require_role(Role::Node).is_ok())
+            && cluster.peer(whole.collect()).check().is_ok()
     }
 
     /// `purposes` are those that do besides that of a web server.
@@ -68,12 +87,14 @@ impl Verifier {
             return Err(Error::General(why.to_owned()));
         }
         let fingerprint = Fingerprint(Sha256::digest(shown).into());
-        if self.accepted.contains(&Accepted::Pinned(fingerprint)) {
+        if self.accepted.contains(&Accepted::Pinned(fingerprint))
+            || self.is_test_phone(shown, chain)
+        {
             return Ok(());
         }
         let names = self.accepted.iter().filter_map(|accepted| match accepted {
             Accepted::Name(name) => Some(name),
-            Accepted::Pinned(_) => None,
+            Accepted::Pinned(_) | Accepted::TestPhone => None,
         });
         let names: Vec<_> = names.collect();
         if names.is_empty() {

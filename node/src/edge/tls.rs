@@ -14,7 +14,7 @@ use rustls::{
     client::Resumption, pki_types::ServerName, server::NoServerSessionStorage,
 };
 use tandem_callcontrol::io::TlsPeer;
-use tandem_common::tls::provider;
+use tandem_common::tls::{Credentials, provider};
 use tandem_routing::trunk::HostName;
 use tandem_sip::transaction::Addressee;
 use tokio::{net::TcpStream, time::timeout};
@@ -46,6 +46,7 @@ pub(super) type Names = Vec<Accepted>;
 pub struct SipTls {
     certificate: Arc<Certificate>,
     authorities: Arc<RootCertStore>,
+    cluster: Credentials,
     carriers: RwLock<Vec<TlsPeer>>,
     failures: Mutex<Repeated>,
     /// For tests of trunks.
@@ -57,13 +58,14 @@ impl SipTls {
     ///
     /// # Errors
     /// [`Exit::Security`] names the file that cannot be used.
-    pub fn new(config: &Config) -> Result<Option<Self>, Exit> {
+    pub fn new(config: &Config, cluster: Credentials) -> Result<Option<Self>, Exit> {
         if config.sip.tls.is_empty() {
             return Ok(None);
         }
         Ok(Some(Self {
             certificate: Certificate::load(config, Port::Sip)?.into(),
             authorities: outbound::authorities("sip", config.sip.ca_file.as_deref())?.into(),
+            cluster,
             carriers: RwLock::default(),
             failures: Mutex::default(),
             latest_failures: Mutex::default(),
@@ -110,8 +112,14 @@ impl SipTls {
 
     /// What is asked of the server at this address. One that is no carrier must have its address in its certificate.
     pub(super) fn asked_of_server(&self, address: IpAddr, addressee: Option<&Addressee>) -> Names {
-        let names = self.names(address, |carrier| is_meant(carrier, addressee));
-        if names.is_empty() { vec![Accepted::Name(address.into())] } else { names }
+        let mut names = self.names(address, |carrier| is_meant(carrier, addressee));
+        if names.is_empty() {
+            names.push(Accepted::Name(address.into()));
+        }
+        if addressee.is_none() {
+            names.push(Accepted::TestPhone);
+        }
+        names
     }
 
     /// True when a connection for the one trunk would be made and checked as one for the other.
@@ -125,7 +133,7 @@ impl SipTls {
     }
 
     fn verifier(&self, names: Names) -> Arc<Verifier> {
-        Arc::new(Verifier::new(Arc::clone(&self.authorities), names))
+        Arc::new(Verifier::new(Arc::clone(&self.authorities), names).in_cluster(&self.cluster))
     }
 
     /// The name that we ask the server at an address for, and whether it must not get our certificate.
@@ -267,9 +275,11 @@ fn advice(error: &Error) -> &'static str {
         Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
         ) => "; set the trunk's --certificate-name",
+        Error::AlertReceived(CertificateRequired) => {
+            "; the peer demands a certificate, so the trunk must not have --withhold-certificate"
+        }
         Error::AlertReceived(
-            BadCertificate | CertificateExpired | CertificateRequired | CertificateUnknown
-            | UnknownCA,
+            BadCertificate | CertificateExpired | CertificateUnknown | UnknownCA,
         ) => {
             "; the peer does not accept [sip] cert; if it needs none, set the trunk's --withhold-certificate"
         }

@@ -13,7 +13,7 @@ const PORTS_MIN: usize = 256;
 #[derive(Debug, Clone, Deserialize, Serialize)]
 #[serde(default)]
 pub struct DrillConfig {
-    /// UDP ports of this host's test phones, for SIP and RTP. They are open only during a drill or a test call.
+    /// Ports of this host's test phones, for SIP and RTP. They are open only during a drill or a test call.
     pub ports: String,
 }
 

@@ -116,9 +116,20 @@ const scheduleColumns = () => [
 ];
 
 /** @param {ListDrillsReply} list */
-const listCards = ({ kinds, drills, schedules, test_calls }) => html`
+const listCards = ({ kinds, drills, schedules, test_calls, encrypted }) => html`
   ${card(
-    { title: t.drills.title, about: test_calls?.on ? t.drills.testCallsOn : t.drills.testCallsOff, isFlush: true },
+    {
+      title: t.drills.title,
+      about: `${test_calls?.on ? t.drills.testCallsOn : t.drills.testCallsOff} ${encrypted ? t.drills.areEncrypted : t.drills.areInClear}`,
+      actions:
+        may("Drills.SetEncryption") &&
+        action(
+          encrypted ? t.drills.stopEncrypting : t.drills.encrypt,
+          () => change("Drills.SetEncryption", { on: !encrypted }),
+          "small",
+        ),
+      isFlush: true,
+    },
     table({ label: t.drills.title, columns: kindColumns(kinds), rows: kinds, id: ({ name }) => name, none: "" }),
   )}
   ${

@@ -353,6 +353,10 @@ impl Machine {
                     .flat_map(|it| [("trunk", text(&it.trunk)), ("number", text(&it.number))]);
                 named("test-calls", "", carrier.chain([state]))
             }
+            DrillCommand::SetEncryption(wanted) => {
+                let encryption = text(if wanted.is_some() { "on" } else { "off" });
+                named("test-calls", "", [("encryption", encryption)])
+            }
             DrillCommand::Enter { .. }
             | DrillCommand::Arm(_)
             | DrillCommand::OpenLines { .. }

@@ -92,6 +92,7 @@ impl Machine {
                 Ok(Reply::Done)
             }
             DrillCommand::SetTestCalls(wanted) => self.set_test_calls(wanted.as_ref(), events),
+            DrillCommand::SetEncryption(wanted) => self.set_test_encryption(*wanted),
             DrillCommand::PutSchedule { name, steps, calendar, every } => {
                 self.put_drill_schedule(name, steps, calendar, *every)
             }

@@ -43,6 +43,10 @@ pub struct TestCalls {
     pub carrier: Option<Carrier>,
 }
 
+/// While this row exists, all test calls use TLS and SRTP, also those of drills.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncryptedTestCalls;
+
 /// A way out through a carrier and back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Carrier {
@@ -60,6 +64,7 @@ impl Carrier {
 
 rows! {
     TestCalls by (): |_row| (TenantId::CLUSTER, ()), |_| [0_u8; 0];
+    EncryptedTestCalls by (): |_row| (TenantId::CLUSTER, ()), |_| [0_u8; 0];
 }
 
 fn put<const N: usize>(kind: Kind, name: &Name, values: [(&str, Value); N]) -> QueueCommand {
@@ -83,6 +88,23 @@ impl Machine {
     #[must_use]
     pub fn test_calls(&self) -> Option<&TestCalls> {
         self.test_calls.get(&())
+    }
+
+    #[must_use]
+    pub fn are_test_calls_encrypted(&self) -> bool {
+        self.encrypted_test_calls.get(&()).is_some()
+    }
+
+    /// A drill keeps its phones from beginning to end, so its report would not be true of all its calls after a change.
+    pub(super) fn set_test_encryption(&mut self, wanted: Option<EncryptedTestCalls>) -> Outcome {
+        if let Some((drill, _)) = self.running_drill() {
+            return Err(super::DrillRejection::DrillMustBeOver(drill.id).into());
+        }
+        match wanted {
+            Some(row) => self.encrypted_test_calls.insert(row),
+            None => _ = self.encrypted_test_calls.remove(&()),
+        }
+        Ok(Reply::Done)
     }
 
     /// Carries out all of these commands, or none.

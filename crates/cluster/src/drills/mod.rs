@@ -21,7 +21,7 @@ use tandem_routing::{
 
 pub use self::{
     fault::{Act, Fault, Part, Window},
-    lines::{Carrier, DRILL_LINES, Line, TEST_NUMBERS, TestCalls},
+    lines::{Carrier, DRILL_LINES, EncryptedTestCalls, Line, TEST_NUMBERS, TestCalls},
     local_fault::{FaultOrder, LocalFault},
     plan::{Cast, Kind, Risks, Step, Targets},
     runner::{Check, Course, Minute, RunOrder, Runner, Sight},
@@ -191,6 +191,7 @@ pub enum DrillCommand {
         every: Millis,
     },
     RemoveSchedule(Name),
+    SetEncryption(Option<EncryptedTestCalls>),
 }
 
 /// Why a command about drills is refused. Stored, so only append.

@@ -183,6 +183,7 @@ pub enum TableTag {
     WrongCodes = 114,
     WebhookHeader = 115,
     LegStreams = 116,
+    EncryptedTestCalls = 117,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -108,6 +108,19 @@ enum Command {
     /// Let every node call every other one, and check the audio in both directions.
     #[command(subcommand)]
     TestCalls(TestCalls),
+    /// Say whether test calls and the calls of drills are encrypted, by TLS and SRTP.
+    #[command(subcommand)]
+    Encryption(Encryption),
+}
+
+#[derive(Debug, PartialEq, Eq, Subcommand)]
+enum Encryption {
+    /// Encrypt them from now on. Every node needs a port for SIP over TLS.
+    #[command(after_help = "Example:\n  tandem drill encryption on")]
+    On,
+    /// Make them in clear, over UDP.
+    #[command(after_help = "Example:\n  tandem drill encryption off")]
+    Off,
 }
 
 #[derive(Debug, Subcommand)]
@@ -251,6 +264,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 done(
                     session.change(&request, DrillsClient::set_test_calls).await?,
                     "Test calls are on.",
+                )
+            }
+            Command::Encryption(wanted) => {
+                let on = wanted == Encryption::On;
+                let request = api::SetDrillEncryptionRequest { on, idempotency_key };
+                done(
+                    session.change(&request, DrillsClient::set_encryption).await?,
+                    show::encryption(on),
                 )
             }
             Command::TestCalls(TestCalls::Off) => {

@@ -71,8 +71,16 @@ pub(super) fn list(reply: &api::ListDrillsReply) -> String {
         table(["drill", "last pass", "what happens"], kinds),
         drills,
         schedules,
-        test_calls,
+        if reply.encrypted { format!("{test_calls} {}", encryption(true)) } else { test_calls },
     ])
+}
+
+pub(super) const fn encryption(is_on: bool) -> &'static str {
+    if is_on {
+        "Test calls and the calls of drills are encrypted."
+    } else {
+        "Test calls and the calls of drills are made in clear."
+    }
 }
 
 fn choices(all: &[api::CutOffChoice]) -> String {

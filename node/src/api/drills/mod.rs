@@ -5,7 +5,10 @@ mod wire;
 use sha2::{Digest, Sha256};
 use tandem_cluster::{
     command::{Command, Rejection, Reply},
-    drills::{Carrier, Drill, DrillCommand, DrillId, DrillRejection, Kind, Step, TestCalls},
+    drills::{
+        Carrier, Drill, DrillCommand, DrillId, DrillRejection, EncryptedTestCalls, Kind, Step,
+        TestCalls,
+    },
     machine::Machine,
 };
 use tandem_drill::report::{self, Report};
@@ -15,7 +18,7 @@ use tonic::{Request, Response, Status};
 
 use super::{Api, center::queues::called, change::refusal, name, name_if_any};
 use crate::{
-    drills::{callers, choices::Choices, readiness::Survey, words},
+    drills::{callers, choices::Choices, encryption, readiness::Survey, words},
     rpc::drills_server::Drills,
 };
 
@@ -102,6 +105,7 @@ impl Drills for Api {
                     .map(|row| wire::of_schedule(machine, row, utc))
                     .collect(),
                 test_calls: Some(api::SetTestCallsRequest { on, trunk, number, ..<_>::default() }),
+                encrypted: machine.are_test_calls_encrypted(),
             }
         };
         let (as_of, reply) = self.read(request.into_inner().consistency, list).await?;
@@ -310,6 +314,19 @@ impl Drills for Api {
             asked.idempotency_key,
         )
         .await
+    }
+
+    async fn set_encryption(
+        &self,
+        request: Request<api::SetDrillEncryptionRequest>,
+    ) -> Answer<api::DrillChangedReply> {
+        let asked = request.into_inner();
+        if asked.on {
+            let (_, ports) = self.read(LINEARIZABLE, encryption::check_ports).await?;
+            ports.map_err(|missing| Status::failed_precondition(missing.to_string()))?;
+        }
+        let wanted = asked.on.then_some(EncryptedTestCalls);
+        self.drill_command(DrillCommand::SetEncryption(wanted), asked.idempotency_key).await
     }
 
     async fn make_test_calls(

@@ -3,12 +3,13 @@
 use std::{fs, process::Command};
 
 use serde_json::Value;
+use tandem_chaos::cluster::Timing;
 use tandem_phone::{AnswerPolicy, CallState};
 
 use super::{GENEROUS, Running, Supervisor, drill, lab, until_phase};
 use crate::{
     access::{operator, said},
-    support::{Center, Shift, get},
+    support::{Center, Lab, Shift, get},
 };
 
 /// Runs these steps from one file, beside three real conversations and two callers who wait. The site fra may serve alone.
@@ -116,6 +117,30 @@ async fn drills_of_sites() {
     }
 }
 
+// Goal: encrypted test calls outlive their node, their relay and their site, and the report says that they were encrypted.
+#[tokio::test(flavor = "multi_thread")]
+async fn encrypted_drills() {
+    let lab = Lab::prepare_with(Timing::BETWEEN_CITIES);
+    for site in 0..3 {
+        let port = format!("tls = ['{}:5061']", lab.cluster.address(site));
+        lab.cluster.put_settings(site, "sip", &port).unwrap();
+    }
+    let mut lab = lab.found().await;
+    operator(&lab, "drill encryption on");
+    assert_eq!(operator(&lab, "drill list")["encrypted"], true);
+    for step in ["node-crash --site fra", "relay-crash --site mil", "site-loss --site lon"] {
+        let result = drill(&mut lab, &format!("{step} --hold 6 {GENEROUS}")).await;
+        assert_eq!(result["verdict"], "passed", "{result:#}");
+    }
+    assert!(operator(&lab, "drill report").to_string().contains("use TLS and SRTP"));
+    operator(&lab, "drill test-calls now");
+
+    operator(&lab, "drill encryption off");
+    assert_eq!(operator(&lab, "drill list")["encrypted"], false);
+    operator(&lab, "drill test-calls now");
+    lab.end();
+}
+
 // Goal: `observe` judges a fault that a person causes. Test calls also go out through a carrier and come back, and a
 // schedule starts its drill.
 #[tokio::test(flavor = "multi_thread")]
@@ -127,6 +152,9 @@ async fn observing_test_calls_and_schedules() {
     until_phase(&lab, "return").await;
     let result = running.result(&mut lab, Supervisor::Restarts).await;
     assert_eq!(result["verdict"], "passed", "{result:#}");
+
+    let refused = said(&lab.tandem(&[0], &["drill", "encryption", "on"]));
+    assert!(refused.contains("lon-1 has no port for SIP over TLS"), "{refused}");
 
     // The nodes are each other's carrier.
     let all = (0..3)

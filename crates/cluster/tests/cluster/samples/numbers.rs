@@ -136,3 +136,12 @@ fn refused_streams_keep_their_encoding() {
     assert_eq!(command.since(), 21);
     check("streams", &(command, LegStreams { leg: LEG, tenant: TENANT, streams }));
 }
+
+// Goal: the same for the encryption of test calls.
+#[test]
+fn encrypted_test_calls_keep_their_encoding() {
+    use tandem_cluster::drills::{DrillCommand, EncryptedTestCalls};
+    let command = Command::from(DrillCommand::SetEncryption(Some(EncryptedTestCalls)));
+    assert_eq!(command.since(), 21);
+    check("encrypted_test_calls", &(command, EncryptedTestCalls));
+}
