@@ -1,4 +1,5 @@
-// A new cluster in the dark colours: every page has something to say, and the page is safe against other sites.
+// A new cluster in the dark colours: every page has something to say, and the page is safe against other sites. After a
+// sign-out, the identity provider is told to ask who is there.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -47,4 +48,14 @@ await run(async () => {
       `${name} differs from its release`,
     );
   }
+
+  // This cluster has no provider, so only the console's request is looked at.
+  await ada.page.route("**/*.Sessions/ListWays", (route) => route.fulfill({ json: { sign_on: true } }));
+  await ada.open("account");
+  await ada.press("Sign out");
+  const [begun] = await Promise.all([
+    ada.page.waitForRequest("**/*.Sessions/BeginSignOn"),
+    ada.press("Use single sign-on"),
+  ]);
+  assert.equal(begun.postDataJSON().asks_again, true);
 });

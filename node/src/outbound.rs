@@ -361,8 +361,30 @@ pub(crate) fn causes(error: &dyn Error) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
+    use hyper::{StatusCode, server::conn::http1::Builder, service::service_fn};
+    use tokio::net::TcpListener;
+
     use super::*;
+
+    /// A client, and the URL of a server that answers one connection with this status and `Retry-After: 120`.
+    pub(crate) async fn server_that_answers(status: StatusCode) -> (Client, String) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let service = service_fn(move |request: Request<Incoming>| async move {
+            request.into_body().collect().await?;
+            let mut response = Response::new(Full::new(Bytes::new()));
+            *response.status_mut() = status;
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("120"));
+            Ok::<_, hyper::Error>(response)
+        });
+        tokio::spawn(async move {
+            let (stream, _) = listener.accept().await.unwrap();
+            let connection = Builder::new().serve_connection(TokioIo::new(stream), service);
+            connection.await.ok();
+        });
+        (Client::trusting(RootCertStore::empty().into(), None, &[]).unwrap(), url)
+    }
 
     // Goal: an address that is silent or refuses does not keep the next one from being tried.
     #[tokio::test]

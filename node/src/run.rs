@@ -305,10 +305,7 @@ fn serve_operators(
     let incoming = tls.accept(Callers::Anybody, visitors("[api] listen", listener));
     let failed = failed.clone();
     tokio::spawn(async move {
-        let server = server()
-            .max_concurrent_streams(API_STREAMS_MAX)
-            .http2_max_local_error_reset_streams(Some(API_RESETS_MAX));
-        if let Err(error) = server.serve_with_incoming(calls, incoming).await {
+        if let Err(error) = api_server().serve_with_incoming(calls, incoming).await {
             failed.send_replace(Some(Exit::Port(format!("[api] listen broke: {error}"))));
         }
     });
@@ -337,6 +334,12 @@ fn server() -> Server {
         .http2_keepalive_timeout(Some(KEEP_ALIVE))
         .initial_stream_window_size(8 * 1024 * 1024)
         .initial_connection_window_size(16 * 1024 * 1024)
+}
+
+fn api_server() -> Server {
+    server()
+        .max_concurrent_streams(API_STREAMS_MAX)
+        .http2_max_local_error_reset_streams(Some(API_RESETS_MAX))
 }
 
 fn security(error: FileError) -> Exit {
@@ -444,4 +447,70 @@ fn trunks(sip: &SipConfig) -> Result<Vec<Trunk>, Exit> {
         })
     };
     sip.trunk.iter().map(trunk).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncReadExt, AsyncWriteExt},
+        net::TcpStream,
+    };
+
+    use super::*;
+
+    /// Types of frames, a setting and an error of HTTP/2 (RFC 9113).
+    const PRIORITY: u8 = 2;
+    const SETTINGS: u8 = 4;
+    const GOAWAY: u8 = 7;
+    const MAX_CONCURRENT_STREAMS: [u8; 2] = [0, 3];
+    const ENHANCE_YOUR_CALM: [u8; 4] = [0, 0, 0, 11];
+
+    fn frame(kind: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+        let head = [0, 0, u8::try_from(payload.len()).unwrap(), kind, 0];
+        [&head[..], &stream.to_be_bytes()[..], payload].concat()
+    }
+
+    /// The payload of the next frame of this type.
+    async fn next_frame(connection: &mut TcpStream, kind: u8) -> Vec<u8> {
+        loop {
+            let mut head = [0_u8; 9];
+            connection.read_exact(&mut head).await.expect("the frame comes before the end");
+            let mut payload = vec![0_u8; usize::from(u16::from_be_bytes([head[1], head[2]]))];
+            connection.read_exact(&mut payload).await.unwrap();
+            if head[3] == kind {
+                return payload;
+            }
+        }
+    }
+
+    // Goal: the API tells a client how many streams it may open, and sends one away that breaks too many.
+    #[tokio::test]
+    async fn the_api_limits_streams() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut connection = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (_reporter, health) = tonic_health::server::health_reporter();
+        let router = api_server().add_service(health);
+        let serving = Box::pin(router.serve_with_incoming(incoming("a test", listener)));
+        let client = async {
+            connection.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+            connection.write_all(&frame(SETTINGS, 0, &[])).await.unwrap();
+            let settings = next_frame(&mut connection, SETTINGS).await;
+            let limit = [&MAX_CONCURRENT_STREAMS[..], &API_STREAMS_MAX.to_be_bytes()[..]].concat();
+            assert!(settings.chunks(6).any(|setting| setting == limit.as_slice()), "{settings:?}");
+
+            // A stream that depends on itself is reset.
+            let mut broken: Vec<u8> = Vec::new();
+            for stream in (1_u32..).step_by(2).take(API_RESETS_MAX + 1) {
+                let [a, b, c, d] = stream.to_be_bytes();
+                broken.extend(frame(PRIORITY, stream, &[a, b, c, d, 0]));
+            }
+            connection.write_all(&broken).await.unwrap();
+            let farewell = next_frame(&mut connection, GOAWAY).await;
+            assert_eq!(&farewell[4..8], &ENHANCE_YOUR_CALM[..]);
+        };
+        tokio::select! {
+            ended = serving => panic!("the server has ended: {ended:?}"),
+            () = client => {}
+        }
+    }
 }

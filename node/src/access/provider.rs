@@ -336,4 +336,48 @@ mod tests {
         assert_eq!(take_id_token(&mut answer).as_deref(), Some("t"));
         assert!(is_read(&answer));
     }
+
+    // Goal: a provider that is out of service makes no wrong sign-in, but one that refuses the code does.
+    #[tokio::test]
+    async fn a_providers_trouble_is_no_wrong_sign_in() {
+        for (status, expected) in [
+            (StatusCode::SERVICE_UNAVAILABLE, Code::Unavailable),
+            (StatusCode::TOO_MANY_REQUESTS, Code::Unavailable),
+            (StatusCode::BAD_REQUEST, Code::Unauthenticated),
+        ] {
+            let (client, url) = outbound::tests::server_that_answers(status).await;
+            let metadata = serde_json::json!({
+                "issuer": url,
+                "authorization_endpoint": url,
+                "token_endpoint": url,
+                "jwks_uri": url,
+                "response_types_supported": ["code"],
+                "subject_types_supported": ["public"],
+                "id_token_signing_alg_values_supported": ["RS256"],
+            });
+            let metadata: CoreProviderMetadata = serde_json::from_value(metadata).unwrap();
+            let relying = Relying::new(client);
+            *relying.known.lock() = Some((Instant::now(), metadata));
+            let provider = Provider {
+                issuer: url.clone(),
+                client_id: "tandem".to_owned(),
+                client_secret: None,
+                scopes: Vec::new(),
+                name_claim: "name".to_owned(),
+                role_claim: "groups".to_owned(),
+                rules: Vec::new(),
+            };
+            let ticket = Ticket {
+                issuer: url.clone(),
+                verifier: "v".repeat(43),
+                nonce: "n".to_owned(),
+                redirect: url,
+                expires: UtcMillis(0),
+                asked_again: None,
+            };
+            let finished = Box::pin(relying.finish(&provider, None, &ticket, "code")).await;
+            let refusal = finished.unwrap_err();
+            assert_eq!(refusal.code(), expected, "{status}: {refusal:?}");
+        }
+    }
 }

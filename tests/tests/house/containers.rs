@@ -58,6 +58,8 @@ fn members(kind: &str) -> Vec<toml::Table> {
         let node = tandem_node::node_config::load(&file).unwrap();
         assert_eq!(node.node.start_relay, StartRelay::Supervisor);
         assert!(node.node.backup_dir().starts_with("/var/lib/tandem"), "only there it may write");
+        assert!(node.web.listen.is_some(), "{kind} has no console");
+        assert!(!node.sip.tls.is_empty(), "{kind} has no SIP over TLS");
 
         let beside = folder.path().join("relay");
         let relay = tandem_media_relay::config::load(&beside.join("node.toml")).unwrap();
@@ -108,6 +110,9 @@ fn compose_fits_its_plan() {
         let sessions = settings["relay"]["sessions_max"].as_integer().unwrap().unsigned_abs();
         assert!(2 * sessions + FILES_RESERVED <= files.parse().unwrap());
     }
+    let unit = read("systemd/tandem-node.service");
+    let files = between(between(&compose, "\nx-node:", "\n\n"), "nofile: ", ",");
+    assert_eq!(files, between(&unit, "\nLimitNOFILE=", "\n"), "as many as a node on a host");
 }
 
 // Goal: the pods name the ports that their settings open, are probed where they listen, and each has its volume.
@@ -165,4 +170,20 @@ fn flows_can_ask_from_a_pod() {
     let (folder, output) = prepare("kubernetes", "tandem-0", certificates.path());
     assert!(folder.path().join("node/ask-ca.pem").exists(), "{output:?}");
     assert!(read("kubernetes/statefulset.yaml").contains("dnsPolicy: ClusterFirstWithHostNet"));
+}
+
+// Goal: the operator's certificates for the console and for SIP reach the node, and not the relay.
+#[test]
+fn ports_get_their_certificates() {
+    let certificates = certificates();
+    let files = ["web.pem", "web.key", "sip.pem", "sip.key", "sip-ca.pem"];
+    for file in files {
+        fs::write(certificates.path().join(file), "").unwrap();
+    }
+    let (folder, output) = prepare("kubernetes", "tandem-0", certificates.path());
+    for file in files {
+        let has_it =
+            ["node", "relay"].map(|program| folder.path().join(program).join(file).exists());
+        assert_eq!(has_it, [true, false], "{file}: {output:?}");
+    }
 }

@@ -189,6 +189,9 @@ fn units_fit_the_settings() {
     let hides = |path: &Path| hidden.contains(&format!("-{}", path.display()));
     assert!(hides(&settings.security.cluster_key) && hides(&settings.tls.key));
     assert!(hides(Path::new("/var/lib/tandem/node")));
+    for key in ["web.key", "sip.key"] {
+        assert!(hides(&settings.tls.key.with_file_name(key)), "{key}");
+    }
     let own = settings.tls.relay_key.unwrap();
     assert!(!hides(&own) && !hides(&settings.tls.relay_cert.unwrap()) && !hides(&settings.tls.ca));
 }

@@ -23,7 +23,7 @@ async fn wait_for_exit(lab: &Lab, index: usize) -> i32 {
 }
 
 // Goal: a node that was killed and is started again on its disk has the same state as the others, by
-// the digest after the same log entry.
+// the digest after the same log entry. If its disk for recordings is missing, it says so before any call.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restarted_node_has_the_same_digest() {
     let mut lab = Lab::start().await;
@@ -31,7 +31,12 @@ async fn a_restarted_node_has_the_same_digest() {
     center::configure(&lab.cluster, &queues, &agents(12)).await.unwrap();
     lab.cluster.kill_node(2).unwrap();
     center::configure(&lab.cluster, &[], &agents(24)).await.unwrap();
+    let link = lab.file("recordings");
+    std::os::unix::fs::symlink(lab.file("missing-disk"), &link).unwrap();
+    lab.cluster.put_settings(2, "node", &format!("recordings_dir = '{}'", link.display())).unwrap();
     lab.bring_back(2).await;
+    let is_named = async || Ok(lab.log(2).contains("name it in ReadWritePaths="));
+    lab.cluster.until("the node names its folder", is_named).await.unwrap();
     let mut compared = 0;
     lab.cluster
         .until("the nodes were read after the same entry", async || {

@@ -14,7 +14,7 @@ use rcgen::{CertificateParams, Issuer, KeyPair};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use tandem_chaos::{
     center::{self, PASSWORD, QueueSetup},
-    cluster::{API_PORT, Api, CLUSTER_PORT, Dress, LocalCluster},
+    cluster::{API_PORT, Api, CLUSTER_PORT, Dress, LocalCluster, WEB_PORT},
 };
 use tandem_node::rpc::peer_client::PeerClient;
 use tandem_phone::{
@@ -201,11 +201,14 @@ async fn a_boot_ends_without_a_majority() {
     }
 }
 
-// Goal: a node raises a low limit of open files, and SIP connections leave some for the rest of its work.
+// Goal: a node raises a low limit of open files, and the connections of SIP, the console and the API leave some for the
+// rest of its work.
 #[tokio::test(flavor = "multi_thread")]
 async fn sip_connections_leave_files() {
     let mut lab = Lab::start().await;
     lab.cluster.kill_node(0).unwrap();
+    let node = lab.cluster.sip(0).ip();
+    lab.cluster.put_settings(0, "web", &format!("listen = '{node}:{WEB_PORT}'")).unwrap();
     let before = vec!["prlimit".into(), "--nofile=256:512".into()];
     lab.cluster.dress(0, Dress { before, ..Dress::default() }).unwrap();
     lab.cluster.start_node(0).unwrap();
@@ -221,6 +224,16 @@ async fn sip_connections_leave_files() {
     let is_full = async || Ok(lab.log(0).contains("all SIP connections are in use"));
     lab.cluster.until("the node has said that it takes no more", is_full).await.unwrap();
     assert!(lab.log(0).contains("sip=256"), "{}", lab.cluster.tail(0));
+    // One address may have half of a port's share.
+    let mut strangers = Vec::new();
+    for (port, most) in [(WEB_PORT, 48), (API_PORT, 16)] {
+        for _ in 0..=most {
+            strangers.push(TcpStream::connect((node, port)).unwrap());
+        }
+        let refusal = format!("has {most} connections: no more are taken");
+        let is_full = async || Ok(lab.log(0).contains(&refusal));
+        lab.cluster.until(&format!("port {port} takes no more"), is_full).await.unwrap();
+    }
     assert_eq!(get(lab.cluster.metrics(0), "/livez").unwrap().0, 200);
     assert!(!lab.log(0).contains("Too many open files"), "{}", lab.cluster.tail(0));
     lab.end();

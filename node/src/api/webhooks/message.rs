@@ -257,6 +257,19 @@ mod tests {
         }
     }
 
+    // Goal: the pause that a receiver asks for with 429 or 503 reaches the sender.
+    #[tokio::test]
+    async fn a_busy_receiver_is_heard() {
+        for status in [StatusCode::TOO_MANY_REQUESTS, StatusCode::SERVICE_UNAVAILABLE] {
+            let (client, url) = crate::outbound::tests::server_that_answers(status).await;
+            let mut endpoint =
+                Endpoint { client, url, keys: Ok(Vec::new()), header: None, connection: None };
+            let message = Message::new("msg".to_owned(), "tandem.test", &[]);
+            let why = endpoint.exchange(&message).await.unwrap_err();
+            assert!(matches!(why, NotTaken::Later(_, pause) if pause.as_secs() == 120), "{why}");
+        }
+    }
+
     // Goal: a header cannot change the request's framing or signature, or bring a second one along.
     #[test]
     fn a_secret_header_is_one_plain_line() {

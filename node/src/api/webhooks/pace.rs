@@ -123,4 +123,13 @@ mod tests {
         assert_eq!([pause(20), pause(u64::MAX)], [Duration::from_secs(20), RETRY_AFTER_MAX]);
         assert_eq!(pace.size().events, 3);
     }
+
+    // Goal: webhooks that fail together do not all return at one moment.
+    #[test]
+    fn pauses_differ() {
+        let (sent, why) = (Size { events: 1, bytes: 1 }, NotTaken::Status(StatusCode::BAD_GATEWAY));
+        let pause = || Pace::default().fail(sent, &why);
+        let first = pause();
+        assert!((0..100).any(|_| pause() != first));
+    }
 }

@@ -6,8 +6,9 @@ use std::{
 };
 
 use serde_json::json;
+use tandem_cluster::limits::WRONG_CODES_MAX;
 
-use super::{at_desk, call, operator, said, start, typing};
+use super::{at_desk, call, operator, outside::command, prepare, said, start, typing};
 use crate::support::Lab;
 
 const PASSWORD: &str = "three plain words";
@@ -31,7 +32,8 @@ fn code(key: &str, steps: u64) -> String {
 }
 
 // Goal: a user signs in without a certificate, and may do what their role says. The session outlives its node. With a second
-// factor, the password alone opens nothing, and a code counts once.
+// factor, earlier sessions end, the password alone opens nothing, and a code counts once. Wrong codes lock the user, from
+// wherever they come.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_signs_in() {
     let mut lab = start().await;
@@ -49,6 +51,9 @@ async fn a_user_signs_in() {
     let (status, text) = run(&lab, 1, "queue put sales", "");
     assert!(status == 4 && text.contains("needs the role admin"), "{status}: {text}");
 
+    let without_code = json!({"name": "ada", "password": PASSWORD});
+    let (_, earlier) = call(&lab, 1, "Sessions/SignIn", "", without_code).await;
+    let earlier = earlier["token"].as_str().unwrap();
     let mut adding = at_desk(&lab, 1, "user second-factor").spawn().unwrap();
     let mut keyboard = adding.stdin.take().unwrap();
     writeln!(keyboard, "{PASSWORD}").unwrap();
@@ -60,6 +65,8 @@ async fn a_user_signs_in() {
     assert!(adding.wait().unwrap().success());
     assert_eq!(run(&lab, 1, "logout", "").0, 0);
     assert_ne!(run(&lab, 1, "whoami", "").0, 0);
+    let (status, _) = call(&lab, 1, "Sessions/WhoAmI", earlier, json!({})).await;
+    assert_eq!(status, 401, "a session from before the second factor");
 
     let (_, half) =
         call(&lab, 2, "Sessions/SignIn", "", json!({"name": "ada", "password": PASSWORD})).await;
@@ -68,17 +75,40 @@ async fn a_user_signs_in() {
     assert_eq!(run(&lab, 1, "login ada", &typed).0, 0);
     assert_ne!(run(&lab, 2, "login ada", &typed).0, 0, "a code counts once, at any node");
     assert!(run(&lab, 2, "whoami", "").1.contains("user ada"));
+
+    let guess = json!({"name": "ada", "password": PASSWORD, "code": "0"});
+    for host in 1..=u8::try_from(WRONG_CODES_MAX).unwrap() {
+        let (node, from) = (1 + usize::from(host % 2), lab.address(7, host, 0).ip());
+        let guesser = lab.cluster.web(node, Some(from)).unwrap();
+        assert_eq!(guesser.post("Sessions/SignIn", "", &guess).await.unwrap().0, 401);
+    }
+    let (_, refusal) = call(&lab, 1, "Sessions/SignIn", "", guess).await;
+    assert_eq!(refusal["reason"], "user_locked", "{refusal}");
     operator(&lab, "user remove ada");
     assert_eq!(run(&lab, 1, "site list", "").0, 4);
     lab.end();
 }
 
-// Goal: who guesses is stopped after a few tries, and does not lock the user out elsewhere. Hundreds of tries are summed up
-// in a few records of the audit.
+/// The head of the answer to a sign-in that a proxy at 127.0.0.1 passes on for this client.
+fn sign_in_by_proxy(lab: &Lab, client: &str, password: &str) -> String {
+    let mut curl = command(lab, "curl");
+    curl.args(["-sS", "--interface", "127.0.0.1", "--cacert", "certs/ca.pem"]);
+    curl.args(["--dump-header", "-", "--output", "/dev/null"]);
+    curl.args(["--header", "content-type: application/json"]);
+    curl.arg("--header").arg(format!("x-forwarded-for: {client}"));
+    curl.arg("--data").arg(json!({"name": "ada", "password": password}).to_string());
+    curl.arg(format!("{}/tandem.api.v1.Sessions/SignIn", lab.cluster.web_url(0)));
+    said(&curl.output().unwrap())
+}
+
+// Goal: who guesses is stopped after a few tries, and does not lock the user out elsewhere, nor behind the same proxy.
+// Hundreds of tries are summed up in a few records of the audit. Browsers are told to stay with HTTPS.
 #[tokio::test(flavor = "multi_thread")]
 async fn guessing_is_limited_and_summed_up() {
     const TRIES: u64 = 300;
-    let lab = start().await;
+    let lab = prepare();
+    lab.put("web", "trusted_proxies = ['127.0.0.1']\nhsts_s = 600");
+    let lab = lab.found().await;
     put_ada(&lab);
     let from = |site| lab.cluster.web(0, Some(lab.cluster.sip(site).ip())).unwrap();
     let (stranger, mut statuses) = (from(1), Vec::new());
@@ -101,5 +131,13 @@ async fn guessing_is_limited_and_summed_up() {
         "{noted:#?}"
     );
     assert!(!format!("{noted:?}").contains("guess number"));
+
+    for _ in 0..5 {
+        let head = sign_in_by_proxy(&lab, "192.0.2.1", "three wrong words");
+        assert_eq!(head.split(' ').nth(1), Some("401"), "{head}");
+    }
+    let head = sign_in_by_proxy(&lab, "192.0.2.2", PASSWORD);
+    assert_eq!(head.split(' ').nth(1), Some("200"), "{head}");
+    assert!(head.contains("strict-transport-security: max-age=600"), "{head}");
     lab.end();
 }

@@ -81,7 +81,8 @@ fn sign_on(lab: &Lab, node: usize, person: &str) -> String {
 }
 
 // Goal: people sign on at three nodes with different host names, and get the role of their group, or none. It goes on after
-// the provider has changed its keys. The certificate with those names is taken without a restart.
+// the provider has changed its keys. The certificate with those names is taken without a restart. After a sign-out, the
+// provider is told to ask who is there.
 #[tokio::test(flavor = "multi_thread")]
 async fn people_sign_on_at_any_node() {
     let mut lab = prepare();
@@ -136,6 +137,14 @@ async fn people_sign_on_at_any_node() {
     assert!(sign_on_as_console(&lab, 0, "ada:staff").await.to_string().contains("sign-on ada"));
     assert!(sign_on(&lab, 1, "bob:guests").contains("viewer"));
     assert!(sign_on(&lab, 1, "eve:others").contains("no rule gives a role"));
+
+    for asks_again in [false, true] {
+        let request = json!({"asks_again": asks_again});
+        let (_, begun) = call(&lab, 0, "Sessions/BeginSignOn", "", request).await;
+        let url = begun["url"].as_str().unwrap();
+        let is_told = ["prompt=login", "max_age=0"].map(|parameter| url.contains(parameter));
+        assert_eq!(is_told, [asks_again; 2], "{url}");
+    }
 
     // A code is of use only with the ticket of the sign-on that it belongs to, and only once.
     let begin = async || call(&lab, 0, "Sessions/BeginSignOn", "", json!({})).await.1;

@@ -1,7 +1,8 @@
 //! SIP over TLS and SRTP, with baresip as an agent's phone and Kamailio as a carrier.
 
 use std::{
-    collections::BTreeSet, fs, net::SocketAddr, path::PathBuf, process::Command, time::Duration,
+    collections::BTreeSet, ffi::OsStr, fs, net::SocketAddr, path::PathBuf, process::Command,
+    time::Duration,
 };
 
 use base64::{Engine, engine::general_purpose::STANDARD};
@@ -21,11 +22,18 @@ const CARRIER_NAME: &str = "sbc.carrier.example";
 
 // Goal: baresip works a shift over TLS with SRTP. Its audio survives the loss of its relay and of its node, and neither
 // the network nor any file of the cluster has a tone, a SIP message or a key. A carrier with mutual TLS is heard only with
-// its certificate, and `always` lets no call in clear through.
+// its certificate, and `always` lets no call in clear through. Each domain at a carrier's address has its own connection,
+// and a trunk can withhold the node's certificate.
 #[tokio::test(flavor = "multi_thread")]
 async fn encrypted_calls() {
     let mut center = open_with(steady(Timing::BETWEEN_CITIES), listen_for_tls).await;
-    side_by_side(cases![baresip(&center, "tls", 2), carrier(&center), stranger(&center)]).await;
+    side_by_side(cases![
+        baresip(&center, "tls", 2),
+        carrier(&center),
+        stranger(&center),
+        two_domains(&center)
+    ])
+    .await;
     Box::pin(losses(&mut center)).await;
     center.close().await;
 }
@@ -134,6 +142,32 @@ async fn stranger(center: &Center) {
     let tested = center.lab.tandem(&[1], &["trunk", "test", "stranger"]);
     let said = String::from_utf8(tested.stdout).unwrap();
     assert!(said.contains("--certificate-name"), "{said}");
+}
+
+async fn two_domains(center: &Center) {
+    let at = center.lab.address(8, 46, TLS_PORT);
+    let dir = center.lab.file("two-domains");
+    fs::create_dir(&dir).unwrap();
+    let (host, port) = (at.ip().to_string(), at.port().to_string());
+    let [first, second] = [(CARRIER_NAME, "carrier"), ("other.example", "stranger")]
+        .map(|(domain, files)| format!("{domain}={}", center.lab.file(files).display()));
+    let words: [&str; 6] = ["-c", include_str!("carrier.py"), &host, &port, &first, &second];
+    let _carrier = Program::start("/usr/bin/python3", &words.map(OsStr::new), &dir);
+    let log = || fs::read_to_string(dir.join("log")).unwrap();
+    until("the carrier listens", async || log().contains("listening").then_some(())).await;
+
+    for (trunk, domain) in [("first", CARRIER_NAME), ("second", "other.example")] {
+        center.run(&format!(
+            "trunk put {trunk} --host {at} --transport tls --domain {domain} --withhold-certificate"
+        ));
+        let said = until("every node knows the trunk", async || {
+            let tested = center.lab.tandem(&[1], &["trunk", "test", trunk]);
+            let said = String::from_utf8(tested.stdout).unwrap();
+            (!said.contains("does not know the trunk")).then_some(said)
+        })
+        .await;
+        assert_eq!(said.matches("answers OPTIONS with 200").count(), 3, "{trunk}: {said}");
+    }
 }
 
 async fn losses(center: &mut Center) {
