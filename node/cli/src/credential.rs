@@ -77,13 +77,25 @@ impl SessionFile {
                     .open(&draft)?,
                 "{token}"
             )?;
-            fs::rename(draft, &self.0)
+            fs::rename(draft, &self.0)?;
+            if self.has_signed_out() { fs::remove_file(self.mark_of_sign_out()) } else { Ok(()) }
         };
         write().map_err(|error| self.failed("written", &error))
     }
 
     pub(super) fn remove(&self) -> Result<(), CliError> {
-        fs::remove_file(&self.0).map_err(|error| self.failed("removed", &error))
+        let remove =
+            || fs::remove_file(&self.0).and_then(|()| fs::write(self.mark_of_sign_out(), ""));
+        remove().map_err(|error| self.failed("removed", &error))
+    }
+
+    /// True from a sign-out until the next session. Somebody else may sit at this desk now.
+    pub(super) fn has_signed_out(&self) -> bool {
+        self.mark_of_sign_out().exists()
+    }
+
+    fn mark_of_sign_out(&self) -> PathBuf {
+        self.0.with_extension("signed-out")
     }
 
     fn failed(&self, what: &str, error: &io::Error) -> CliError {

@@ -35,7 +35,7 @@ pub(super) fn login(arguments: Arguments) -> Result<(), CliError> {
     let reply = block_on(async {
         match arguments.name {
             Some(name) => sign_in(&session, name, arguments.password_file).await,
-            None => sign_on(&session).await,
+            None => sign_on(&session, &file).await,
         }
     })?;
     file.write(&reply.token)?;
@@ -67,9 +67,9 @@ async fn sign_in(
     session.change(&request, SessionsClient::sign_in).await
 }
 
-async fn sign_on(session: &Session) -> Result<api::SignInReply, CliError> {
-    let begun =
-        session.look(&api::BeginSignOnRequest::default(), SessionsClient::begin_sign_on).await?;
+async fn sign_on(session: &Session, file: &SessionFile) -> Result<api::SignInReply, CliError> {
+    let request = api::BeginSignOnRequest { asks_again: file.has_signed_out(), ..<_>::default() };
+    let begun = session.look(&request, SessionsClient::begin_sign_on).await?;
     output::say(&format!(
         "Open this address in a browser, and sign on:\n{}",
         output::printable(&begun.url)

@@ -138,6 +138,9 @@ async fn people_sign_on_at_any_node() {
     assert!(sign_on(&lab, 1, "bob:guests").contains("viewer"));
     assert!(sign_on(&lab, 1, "eve:others").contains("no rule gives a role"));
 
+    assert!(at_desk(&lab, 1, "logout").output().unwrap().status.success());
+    let without_code = at_desk(&lab, 1, "login --sso").output().unwrap();
+    assert!(said(&without_code).contains("prompt=login"), "{}", said(&without_code));
     for asks_again in [false, true] {
         let request = json!({"asks_again": asks_again});
         let (_, begun) = call(&lab, 0, "Sessions/BeginSignOn", "", request).await;
