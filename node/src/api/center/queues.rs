@@ -1,5 +1,8 @@
 //! `Queues`: queues, and the numbers that lead to them.
 
+use std::time::Duration;
+
+use tandem_cluster::machine::Machine;
 use tandem_numbers::Reader;
 use tandem_proto::api::v1::{
     self as api, Consistency, ListNumbersReply, ListNumbersRequest, ListQueuesReply,
@@ -13,6 +16,7 @@ use tandem_routing::{
     name::Name,
     settings::{Entry, Kind, NumberEntry, QueueEntry},
 };
+use tokio::time::{sleep, timeout};
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -28,6 +32,23 @@ use crate::{
     center_config::wire::{self, Wire},
     rpc::queues_server::Queues,
 };
+
+/// The longest wait for a removed queue to be gone. The command is answered after it all the same.
+const GONE_WITHIN: Duration = Duration::from_secs(3);
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+impl Api {
+    /// A large center takes several entries to remove a queue. Until then, its name is not free and its tenant cannot go.
+    async fn until_gone(&self, tenant: TenantId, queue: &Name) -> Result<(), Status> {
+        let is_leaving = |machine: &Machine| {
+            machine.queue().queue_named(tenant, queue).is_some_and(|row| row.retiring.is_some())
+        };
+        while self.read(Consistency::Linearizable.into(), is_leaving).await?.1 {
+            sleep(LOOK_EVERY).await;
+        }
+        Ok(())
+    }
+}
 
 #[tonic::async_trait]
 impl Queues for Api {
@@ -67,8 +88,13 @@ impl Queues for Api {
         let asked = request.into_inner();
         let queue = name("name", &asked.name)?;
         let tenant = self.tenant(&asked.tenant).await?;
-        let command = Command::RemoveQueue { tenant, queue };
-        self.change(command, asked.idempotency_key).await.map(put)
+        let command = Command::RemoveQueue { tenant, queue: queue.clone() };
+        let reply = self.change(command, asked.idempotency_key).await?;
+        // The removal is decided, whatever becomes of the wait.
+        if let Ok(Err(status)) = timeout(GONE_WITHIN, self.until_gone(tenant, &queue)).await {
+            tracing::debug!(%status, "the end of a queue's removal was not awaited");
+        }
+        Ok(put(reply))
     }
 
     async fn preview_retire(
