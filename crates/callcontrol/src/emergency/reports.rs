@@ -47,6 +47,11 @@ fn note_leg(row: &mut EmergencyLeg, leg: Option<&Leg>) {
     // A leg that is moving to another relay keeps the record of the one before.
     if let (EmergencyStage::Talking, Some(media)) = (row.stage, record::media(&leg.media)) {
         row.records = Records::new(record::current_dialog(leg).as_ref(), Some(&media));
+        // A report that is too large would be refused whole.
+        let streams = leg.refused_streams();
+        if streams.are_within_limits() {
+            row.refused_streams = streams;
+        }
     }
 }
 

@@ -193,6 +193,7 @@ impl CallControl {
         let mut view =
             self.core.local_view(call, row, called.map(|(_, attempt)| attempt), Goal::Silence);
         view.leg.records = row.records.clone();
+        view.sip.refused_streams = Some(Box::new(row.refused_streams.clone()));
         view.leg.control = Control::Recovering { since: now.cluster };
         view.relay = row.records.media().and_then(|media| logged.relay(&media.relay));
         // The relay goes on passing audio, as long as its first description names the other leg.

@@ -12,18 +12,25 @@ const _: () = assert!(
     "the log takes every stream that a description can have"
 );
 
+impl Leg {
+    /// Those of the last offer and answer, or else those that the owner before has reported.
+    pub(crate) fn refused_streams(&self) -> RefusedStreams {
+        let Some(agreed) = &self.sip.agreed else { return self.sip.refused_streams.clone() };
+        let OtherStreams { before, after } = agreed.other_streams();
+        let [before, after] = [before, after].map(|lines| lines.into_iter().map(refused).collect());
+        RefusedStreams { before, after }
+    }
+}
+
 impl Core {
     pub(super) fn report_other_streams(&mut self, leg: &mut Leg) {
-        let Some(agreed) = &leg.sip.agreed else { return };
         if leg.view.is_none()
             || !leg.is_established()
             || self.trunks.machine_version < STREAMS_SINCE
         {
             return;
         }
-        let OtherStreams { before, after } = agreed.other_streams();
-        let [before, after] = [before, after].map(|lines| lines.into_iter().map(refused).collect());
-        let streams = RefusedStreams { before, after };
+        let streams = leg.refused_streams();
         if streams != leg.sip.refused_streams {
             leg.sip.refused_streams = streams;
             self.tell(leg, Fact::Streams);

@@ -239,6 +239,24 @@ fn the_call_is_taken_over() {
     }
 }
 
+// Goal: the offer of the next node repeats the video that the phone has offered in vain (RFC 3264 section 8).
+#[test]
+fn a_takeover_repeats_the_phones_streams() {
+    let mut play = with_amy(1);
+    play.world.ua("amy").offers_video = true;
+    let invite = dial(&mut play, "amy", "112", LONDON);
+    answer(&mut play, "amy", &invite);
+    play.run(500);
+    let first = play.world.see("amy").call().peer_sdp.clone().unwrap();
+    play.world.kill_relay(1);
+    play.world.crash_node(1, true);
+    let again = play.take("INVITE");
+    answer(&mut play, "amy", &again);
+    let offer = play.world.see("amy").call().peer_sdp.as_ref().unwrap();
+    assert!(offer.version > first.version);
+    assert_eq!((first.streams, offer.streams), (2, 2));
+}
+
 // Goal: a node that is only cut off keeps its call, and so does one whose phone nobody else reaches.
 #[test]
 fn a_call_that_works_is_left_alone() {

@@ -42,6 +42,17 @@ rows! {
     LegStreams by LegId: |row| (row.tenant, row.leg), |leg| leg.ordinal.0.to_be_bytes();
 }
 
+impl RefusedStreams {
+    #[must_use]
+    pub fn are_within_limits(&self) -> bool {
+        let mut all = self.before.iter().chain(&self.after);
+        let is_long = |stream: &RefusedStream| {
+            stream.media.len() + stream.protocol.len() + stream.format.len() > DIALOG_TEXT_LEN_MAX
+        };
+        all.clone().count() <= REFUSED_STREAMS_MAX && !all.any(is_long)
+    }
+}
+
 impl Machine {
     pub(crate) fn note_streams(
         &mut self,
@@ -49,11 +60,7 @@ impl Machine {
         fact: &LegFact<RefusedStreams>,
     ) -> Outcome {
         let (leg, tenant) = (fact.leg, self.owned(proposer, fact)?.tenant);
-        let mut all = fact.fact.before.iter().chain(&fact.fact.after);
-        let is_long = |it: &RefusedStream| {
-            it.media.len() + it.protocol.len() + it.format.len() > DIALOG_TEXT_LEN_MAX
-        };
-        if all.clone().count() > REFUSED_STREAMS_MAX || all.any(is_long) {
+        if !fact.fact.are_within_limits() {
             let what = "the m= lines of the session are over the limits (docs/limits.md)";
             return Err(Rejection::Malformed(what.into()));
         }

@@ -18,6 +18,7 @@ use crate::{
         binding::PhoneTarget,
         leg::{Invitation, Owner, Protection},
         records::Records,
+        streams::RefusedStreams,
     },
     command::{Outcome, Rejection, Reply},
     ids::{AgentId, LegEpoch, LegId, PhoneId},
@@ -51,6 +52,7 @@ pub struct EmergencyLeg {
     pub stage: EmergencyStage,
     pub trunk: Option<Name>,
     pub records: Records,
+    pub refused_streams: RefusedStreams,
 }
 
 /// How far one leg of an emergency call is. Stored, so only append.
@@ -97,7 +99,8 @@ impl EmergencyLeg {
     #[must_use]
     pub fn wanted(id: LegId, owner: Owner) -> Self {
         let (epoch, stage) = (LegEpoch(1), EmergencyStage::Wanted);
-        Self { id, owner, epoch, stage, trunk: None, records: Records::default() }
+        let (records, refused_streams) = Default::default();
+        Self { id, owner, epoch, stage, trunk: None, records, refused_streams }
     }
 }
 
