@@ -48,6 +48,13 @@ async fn outgoing_calls_outlive_nodes_and_relays() {
         });
     }
     for victim in [Victim::Node, Victim::Leader, Victim::Relay] {
+        // Until then another node would call the customer, whose phone would not be lost with the victim.
+        let can_call_out = async || {
+            let log = center.lab.log(SITE);
+            let (_, since) = log.rsplit_once("registered with the cluster")?;
+            since.contains("has recorded this node's outbound trunk").then_some(())
+        };
+        until("the cluster knows the victim's outbound trunk", can_call_out).await;
         let name = |case: &Case| format!("{:?}, {victim:?}", case.stage);
         let begun = cases.iter().map(|case| (name(case), case.begins(&center).boxed_local()));
         let calls_before = side_by_side(begun.collect()).await;
