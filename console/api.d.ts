@@ -357,7 +357,7 @@ export interface ListDrillsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSIS
 export interface DrillPass { site: string; drill: number; utc_ms: number; }
 export interface DrillKind { name: string; about: string; last_passes: DrillPass[]; }
 export interface DrillSchedule { name: string; steps: string[]; calendar: string; every_ms: number; next_utc_ms: number; last_drill: number; obstacle: string; }
-export interface ListDrillsReply { as_of?: AsOf; kinds: DrillKind[]; drills: Drill[]; schedules: DrillSchedule[]; test_calls?: SetTestCallsRequest; }
+export interface ListDrillsReply { as_of?: AsOf; kinds: DrillKind[]; drills: Drill[]; schedules: DrillSchedule[]; test_calls?: SetTestCallsRequest; encrypted: boolean; }
 export interface ReadinessRequest { with_waits: boolean; }
 export interface ReadinessCheck { topic: string; holds: boolean; text: string; }
 export interface SiteReadiness { site: string; survived: boolean; checks: ReadinessCheck[]; wait_ms?: number; wait_without_ms?: number; when_cut_off: CutOffChoice[]; }
@@ -365,6 +365,7 @@ export interface CutOffChoice { choice: string; is_set: boolean; text: string; }
 export interface ReadinessReply { sites: SiteReadiness[]; warnings: string[]; }
 export interface PutDrillScheduleRequest { name: string; steps: DrillStep[]; calendar: string; every_ms: number; idempotency_key: string; }
 export interface SetTestCallsRequest { on: boolean; trunk: string; number: string; idempotency_key: string; }
+export interface SetDrillEncryptionRequest { on: boolean; idempotency_key: string; }
 export interface MakeTestCallsRequest { }
 export interface TestCall { from: string; to: string; connected_ms?: number; problem: string; }
 export interface TestCallsReply { calls: TestCall[]; }
@@ -465,6 +466,7 @@ export interface Calls {
   "Drills.RemoveSchedule": [RemoveScheduleRequest, DrillChangedReply];
   "Drills.Report": [DrillStatusRequest, DrillReport];
   "Drills.Run": [DrillRequest, RunDrillReply];
+  "Drills.SetEncryption": [SetDrillEncryptionRequest, DrillChangedReply];
   "Drills.SetTestCalls": [SetTestCallsRequest, DrillChangedReply];
   "Drills.Status": [DrillStatusRequest, DrillStatusReply];
   "Drills.Stop": [StopDrillRequest, DrillChangedReply];
