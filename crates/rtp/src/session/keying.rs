@@ -166,7 +166,8 @@ impl MediaSession {
     }
 
     fn begin_press(&mut self, now: MonotonicTime, digit: Digit) -> RtpPress {
-        if !self.is_for_peers(now, digit) {
+        // The last key of a secret bridges the agent again, who would get the repeats of its end.
+        if !self.is_for_peers(now, digit) || self.peers().next().is_none() {
             return RtpPress::Withheld;
         }
         if self.commands.is_none() || self.playing.is_empty() {

@@ -123,6 +123,18 @@ fn later_peers_hear_no_earlier_key() {
     assert_eq!((&*room.parties[1].heard_keys, &*room.parties[2].heard_keys), ("8", ""));
 }
 
+// Goal: a leg that is bridged because of a key does not get the repeats of that key's end.
+#[test]
+fn the_last_key_of_a_secret_stays_unheard() {
+    let mut room = Room::talking(2);
+    room.name(0, &[]);
+    room.press_and(0, '7', |room| room.name(0, &[1]));
+    room.run(400);
+    room.press(0, '8');
+    assert_eq!(told(&mut room), [(1, '7'), (2, '8')]);
+    assert_eq!(room.parties[1].heard_keys, "8");
+}
+
 // Goal: when two peers press at once, the listener gets one whole press, and not pieces of both in turn.
 #[test]
 fn one_press_at_a_time() {

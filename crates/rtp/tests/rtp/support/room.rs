@@ -120,6 +120,11 @@ impl Room {
 
     /// The phone begins a press of 100 ms by RFC 4733, in place of its audio; 140 ms pass.
     pub(crate) fn press(&mut self, who: usize, key: char) {
+        self.press_and(who, key, |_| ());
+    }
+
+    /// The same, and something happens after each packet that ends the press.
+    pub(crate) fn press_and(&mut self, who: usize, key: char, at_end: impl Fn(&mut Self)) {
         let event = Digit::from_char(key).expect("a key").event();
         let timestamp = self.now_ms as u32 * 8;
         let level = std::mem::take(&mut self.parties[who].level);
@@ -128,6 +133,9 @@ impl Room {
                 EventPayload { event, end: frames == 5, volume: 10, duration: frames * 160 };
             self.send(who, EVENTS, timestamp, &payload.encode());
             self.run(20);
+            if payload.end {
+                at_end(self);
+            }
         }
         self.parties[who].level = level;
     }
