@@ -37,6 +37,7 @@ const KEPT: &[(&str, &str)] = &[
         "rescuers-take-the-callers-place",
         include_str!("../plans/rescuers-take-the-callers-place.json"),
     ),
+    ("agent-hung-up-under-old-rules", include_str!("../plans/agent-hung-up-under-old-rules.json")),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     (
         "lone-site-leaves-a-pause-to-a-supervisor",

@@ -100,6 +100,14 @@ impl Machine {
     }
 
     fn rows_of_call(&self, contest: &Contest) -> Rows {
+        if contest.evidence == Evidence::Foreign
+            && self.header().machine_version < MERGED_COURSE_SINCE
+        {
+            // The older rules ask these phones again only if the majority has no contest of their contact. It has one when
+            // the caller's site is away too, so the account names no contact.
+            let unnamed = Contest { contact: ContactId::default(), ..contest.clone() };
+            return self.rows().with([&unnamed]);
+        }
         let id = &contest.contact;
         let (contact, colleague) = (self.queue.contacts().get(id), self.queue.colleagues().get(id));
         let offers: Vec<&Offer> = contact
