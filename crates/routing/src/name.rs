@@ -31,7 +31,8 @@ impl Name {
     }
 
     /// Comes before every name, and is none: where a range of rows begins.
-    pub(crate) fn before_all() -> Self {
+    #[must_use]
+    pub fn before_all() -> Self {
         Self("".into())
     }
 
@@ -115,6 +116,12 @@ impl CallerNumber {
     #[must_use]
     pub fn is_among(&self, spellings: &[Self]) -> bool {
         spellings.iter().any(|spelling| self.is_same_caller(spelling))
+    }
+
+    /// The one spelling that all share which name this caller.
+    #[must_use]
+    pub fn plain(&self) -> Self {
+        Self(self.signs_that_count().collect::<String>().into())
     }
 
     fn signs_that_count(&self) -> impl Iterator<Item = char> {

@@ -144,3 +144,5 @@ pub const REVIVED_LEGS_SINCE: u16 = 21;
 pub const ENCRYPTED_DRILLS_SINCE: u16 = 21;
 /// The majority minds a standby's calls whose audio or caller has left the site: their numbers, recordings and figures.
 pub const MOVED_CALLS_SINCE: u16 = 21;
+/// A queue that retires skips the tables in which nothing refers to it, so it is gone after fewer entries.
+pub const SHORT_RETIREMENT_SINCE: u16 = 22;

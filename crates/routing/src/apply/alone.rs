@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     command::Event,
     entity::{
-        Agent, AgentInterval, Channel, Colleague, Contact, ContactState, DeviceState, EndReason,
-        LoginState, Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem,
+        Agent, AgentInterval, Colleague, Contact, ContactState, DeviceState, EndReason, LoginState,
+        Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem,
     },
     ids::{AgentId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, TenantId},
+    index::{filter::Attribute, indexed::IndexedAgent},
     matching::Idle,
     rules::Target,
     settings::{Kind, Value, center::WHEN_CUT_OFF},
@@ -84,12 +85,14 @@ impl State {
                     agent.queues.contains(queue) && requirement.is_met(&agent.abilities())
                 })
         };
-        self.agents.iter().any(|agent| {
-            agent.is_at_work_for(Channel::Voice)
-                && !self.is_away(agent.id)
-                && agent.capacity.most(Channel::Voice) > 0
-                && self.site_is_in_service(agent.site)
-                && fits(agent)
+        let has_one_with = |attribute: Attribute, site: SiteId| {
+            let there = self.index.at_work_with(attribute, site).filter(|id| !self.is_away(*id));
+            there.filter_map(|id| self.agents.get(&id)).any(fits)
+        };
+        let queues: BTreeSet<QueueId> = asked.iter().map(|(queue, _)| *queue).collect();
+        self.sites.iter().filter(|site| self.site_is_in_service(site.id)).any(|site| {
+            queues.iter().any(|queue| has_one_with(Attribute::Queue(*queue), site.id))
+                || is_any_enough && has_one_with(Attribute::Site(site.id), site.id)
         })
     }
 
@@ -158,7 +161,11 @@ impl State {
     /// Forgets all that was counted, because another side counts it.
     pub fn forget_figures(&mut self) {
         for agent in self.agents_where(|row| !row.counted.is_empty()) {
-            self.agents.update(&agent, |row| row.counted = AgentInterval::default());
+            if let Some((before, after)) =
+                self.agents.change(&agent, |row| row.counted = AgentInterval::default())
+            {
+                self.index.change_agent(&IndexedAgent::of(before), after);
+            }
         }
         self.queue_intervals.clear();
         self.site_intervals.clear();

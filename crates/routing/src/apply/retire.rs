@@ -15,6 +15,7 @@ use crate::{
     rules::Target,
     settings::Kind,
     state::State,
+    versions::SHORT_RETIREMENT_SINCE,
 };
 
 impl State {
@@ -36,21 +37,25 @@ impl State {
     ) -> Result<Reply, Rejection> {
         let queue = self.queue_to_use(tenant, name)?.id;
         self.check_no_flow_names(tenant, Kind::Queue, name)?;
-        let contacts = self.contacts.iter().filter(|contact| contact.queue == queue).count();
+        let contacts = if self.has_contacts(queue) {
+            self.contacts.iter().filter(|contact| contact.queue == queue).count()
+        } else {
+            0
+        };
         if contacts > 0 {
             let contacts = u32::try_from(contacts).unwrap_or(u32::MAX);
             return Err(Rejection::QueueMustBeEmpty(name.clone(), contacts));
         }
-        if let Some(number) = self.numbers.iter().find(|number| number.queue == queue) {
-            return Err(Rejection::QueueMustBeUnused(name.clone(), number.number.clone()));
+        if let Some(number) = self.index.numbers.of_queue(queue).map(|(_, number)| number).min() {
+            return Err(Rejection::QueueMustBeUnused(name.clone(), number.clone()));
         }
         // A queue that is itself retiring does not count as a reference.
-        let leads_here = |row: &&Queue| {
-            let overflows = row.rules.overflow.iter().any(|rule| rule.to == Target::Queue(queue));
-            let waits = row.rules.also.iter().any(|also| also.queue == queue);
-            row.retiring.is_none() && (overflows || waits)
-        };
-        if let Some(other) = self.queues.iter().find(leads_here) {
+        let other = self
+            .index
+            .inflow
+            .sources_of(queue)
+            .find_map(|id| self.queues.get(&id).filter(|row| row.retiring.is_none()));
+        if let Some(other) = other {
             return Err(Rejection::QueueMustNotBeTarget(name.clone(), other.name.clone()));
         }
         self.begin_retiring(queue, Target::Away);
@@ -87,6 +92,9 @@ impl State {
             self.index.name_agents(row.named_agents(), -1);
         }
         self.queues.update(&queue, |row| row.retiring = Some(Retirement { to, progress }));
+        if let Some(row) = self.queues.get(&queue) {
+            self.index.inflow.add_queue(row);
+        }
         self.add_work(WorkItem::Retire { queue, phase: Retiring::Numbers(None) });
         self.add_work(WorkItem::Rematch);
     }
@@ -101,11 +109,13 @@ impl State {
     ) -> (usize, Option<WorkItem>) {
         let retirement = self.queues.get(&id).and_then(|row| row.retiring.clone());
         let Some(Retirement { to, .. }) = retirement else { return (1, None) };
+        // The row behind the last of this entry says where the next one goes on.
+        let rows_max = if self.may_skip(id, &phase) { 0 } else { budget + 1 };
         let (done, next) = match phase {
             Retiring::Numbers(from) => {
                 let from = from.map_or_else(
-                    || self.numbers.iter().take(budget + 1).cloned().collect::<Vec<Number>>(),
-                    |from| self.numbers.iter_from(&from).take(budget + 1).cloned().collect(),
+                    || self.numbers.iter().take(rows_max).cloned().collect::<Vec<Number>>(),
+                    |from| self.numbers.iter_from(&from).take(rows_max).cloned().collect(),
                 );
                 let (these, more) = split(from, budget);
                 for number in these.iter().filter(|number| number.queue == id) {
@@ -118,7 +128,7 @@ impl State {
                 let rows: Vec<(ContactId, QueueId, bool)> = self
                     .contacts
                     .iter_from(&from)
-                    .take(budget + 1)
+                    .take(rows_max)
                     .map(|row| (row.id, row.queue, row.waits_in(id)))
                     .collect();
                 let (these, more) = split(rows, budget);
@@ -134,7 +144,7 @@ impl State {
             }
             Retiring::Rules(from) => {
                 let rows: Vec<QueueId> =
-                    self.queues.iter_from(&from).take(budget + 1).map(|row| row.id).collect();
+                    self.queues.iter_from(&from).take(rows_max).map(|row| row.id).collect();
                 let (these, more) = split(rows, budget);
                 for queue in &these {
                     self.forget_target(*queue, id, &to);
@@ -144,7 +154,7 @@ impl State {
             }
             Retiring::Agents(from) => {
                 let rows: Vec<AgentId> =
-                    self.agents.iter_from(&from).take(budget + 1).map(|row| row.id).collect();
+                    self.agents.iter_from(&from).take(rows_max).map(|row| row.id).collect();
                 let (these, more) = split(rows, budget);
                 for agent in &these {
                     self.forget_queue(*agent, id, events);
@@ -161,15 +171,28 @@ impl State {
         (done.max(1), Some(WorkItem::Retire { queue: id, phase: next }))
     }
 
+    /// True when a phase would walk through a whole table, and find nothing of this queue.
+    fn may_skip(&self, id: QueueId, phase: &Retiring) -> bool {
+        let inflow = &self.index.inflow;
+        let has_rows = match phase {
+            Retiring::Numbers(_) => self.index.numbers.of_queue(id).next().is_some(),
+            Retiring::Contacts(_) => self.has_contacts(id),
+            Retiring::Rules(_) => inflow.sources_of(id).next().is_some() || inflow.is_heir(id),
+            Retiring::Agents(_) => self.index.is_served(id),
+        };
+        !has_rows && self.goes_by(SHORT_RETIREMENT_SINCE)
+    }
+
+    /// True while some live contact belongs to a queue, or waits in it besides.
+    fn has_contacts(&self, id: QueueId) -> bool {
+        self.index.class_count_of(id) > 0
+    }
+
     /// Points a number at the destination of the waiting contacts. Without a destination the number stops
     /// answering.
     fn lead_elsewhere(&mut self, number: &Number, to: &Target<QueueId>) {
         match to {
-            Target::Queue(to) => {
-                self.index.inflow.count_number(number, -1);
-                self.index.inflow.count_number(&Number { queue: *to, ..number.clone() }, 1);
-                self.numbers.update(&number.number, |row| row.queue = *to);
-            }
+            Target::Queue(to) => self.put_number(Number { queue: *to, ..number.clone() }),
             Target::Away => {
                 self.remove_number(&number.number);
             }
@@ -184,7 +207,7 @@ impl State {
         let goes_there = row.retiring.as_ref().is_some_and(|row| leads(&row.to));
         let goes_there = goes_there || row.rules.also.iter().any(|also| also.queue == target);
         if goes_there || row.rules.overflow.iter().any(|rule| leads(&rule.to)) {
-            self.index.inflow.remove_way(queue, target);
+            self.index.inflow.remove_queue(row);
             self.queues.update(&queue, |row| {
                 let rules = Arc::make_mut(&mut row.rules);
                 rules.overflow.retain(|rule| !leads(&rule.to));
@@ -193,6 +216,9 @@ impl State {
                     row.to = instead.clone();
                 }
             });
+            if let Some(row) = self.queues.get(&queue) {
+                self.index.inflow.add_queue(row);
+            }
         }
     }
 
@@ -212,7 +238,7 @@ impl State {
     pub(crate) fn remove_when_empty(&mut self, id: QueueId) {
         let retirement = self.queues.get(&id).and_then(|row| row.retiring.as_ref());
         let cleared = retirement.is_some_and(|row| row.progress == Progress::Cleared);
-        if cleared && self.index.class_count_of(id) == 0 {
+        if cleared && !self.has_contacts(id) {
             self.remove_queue(id);
         }
     }

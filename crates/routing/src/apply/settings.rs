@@ -184,18 +184,22 @@ impl State {
     }
 
     pub(crate) fn put_extras(&mut self, kind: Kind, tenant: TenantId, name: Name, values: Values) {
-        self.drop_extras(kind, tenant, name.clone());
+        let owner = kind.owner(tenant);
+        if let Some(row) = self.extras.remove(&(owner, kind, name.clone())) {
+            self.index.extras.remove(row);
+        }
         if !values.is_empty() {
-            let row = Extras { owner: kind.owner(tenant), kind, name, values: values.into() };
+            let row = Extras { owner, kind, name: name.clone(), values: values.into() };
             self.index.extras.add(&row);
             self.extras.insert(row);
+        }
+        if kind == Kind::Number {
+            self.rank_anew(&name);
         }
     }
 
     pub(crate) fn drop_extras(&mut self, kind: Kind, tenant: TenantId, name: Name) {
-        if let Some(row) = self.extras.remove(&(kind.owner(tenant), kind, name)) {
-            self.index.extras.remove(row);
-        }
+        self.put_extras(kind, tenant, name, Values::new());
     }
 }
 

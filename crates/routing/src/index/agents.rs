@@ -17,7 +17,12 @@ use crate::{
 
 impl Index {
     pub(crate) fn add_agent(&mut self, agent: &Agent) {
-        self.change_load(None, Some(&IndexedAgent::of(agent)));
+        let indexed = IndexedAgent::of(agent);
+        self.change_load(None, Some(&indexed));
+        self.agents_by_last_counted.insert((indexed.last_counted, agent.id));
+        for queue in agent.queues.iter() {
+            *self.served.entry(*queue).or_default() += 1;
+        }
         self.agent_by_name.insert((agent.tenant, agent.name.clone()), agent.id);
         let queues = agent.queues.iter().map(|queue| {
             let reserve = agent.reserves.get(queue).copied().unwrap_or(0);
@@ -47,7 +52,14 @@ impl Index {
     }
 
     pub(crate) fn remove_agent(&mut self, agent: &Agent) {
-        self.change_load(Some(&IndexedAgent::of(agent)), None);
+        let indexed = IndexedAgent::of(agent);
+        self.change_load(Some(&indexed), None);
+        self.agents_by_last_counted.remove(&(indexed.last_counted, agent.id));
+        for queue in agent.queues.iter() {
+            if let Some(agents @ 2..) = self.served.remove(queue) {
+                self.served.insert(*queue, agents - 1);
+            }
+        }
         self.agent_by_name.remove(&(agent.tenant, agent.name.clone()));
         self.waiting_for_phone.remove(&agent.id);
         for channel in agent.capacity.channels().iter() {
@@ -62,6 +74,10 @@ impl Index {
     pub(crate) fn change_agent(&mut self, before: &IndexedAgent, agent: &Agent) {
         let after = IndexedAgent::of(agent);
         self.change_load(Some(before), Some(&after));
+        if before.last_counted != after.last_counted {
+            self.agents_by_last_counted.remove(&(before.last_counted, agent.id));
+            self.agents_by_last_counted.insert((after.last_counted, agent.id));
+        }
         if after.waits_for_phone {
             self.waiting_for_phone.insert(agent.id);
         } else if before.waits_for_phone {

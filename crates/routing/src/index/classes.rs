@@ -23,6 +23,7 @@ impl Index {
         if self.queue_by_name.insert((queue.tenant, queue.name.clone()), queue.id).is_none() {
             self.use_of(queue.tenant).queues += 1;
         }
+        self.queues_by_tenant.insert((queue.tenant, queue.id));
         self.inflow.add_queue(queue);
         let queue_lines = self.lines_by_queue.or_default(queue.id.0);
         if queue_lines.strategy == queue.rules.strategy {
@@ -51,6 +52,7 @@ impl Index {
     pub(crate) fn remove_queue(&mut self, queue: &Queue) {
         self.queue_by_name.remove(&(queue.tenant, queue.name.clone()));
         self.use_of(queue.tenant).queues -= 1;
+        self.queues_by_tenant.remove(&(queue.tenant, queue.id));
         self.inflow.remove_queue(queue);
         self.latest_class = None;
         let Some(queue_lines) = self.lines_by_queue.remove(queue.id.0) else { return };

@@ -9,6 +9,7 @@ use super::{
     extras::ExtrasIndex,
     filter::Attribute,
     inflow::Inflow,
+    numbers::NumbersIndex,
     queue_lines::{ClassId, ClassKey, KeptFor, Line, LineKind, QueueLines},
     site_seats::{Duty, Order, Seat},
 };
@@ -31,6 +32,10 @@ pub(crate) struct Comparable<'a> {
     tenants: &'a BTreeMap<Name, TenantId>,
     phones: &'a BTreeMap<(TenantId, Name), PhoneId>,
     extras: &'a ExtrasIndex,
+    numbers: &'a NumbersIndex,
+    queues_by_tenant: &'a BTreeSet<(TenantId, QueueId)>,
+    served: &'a BTreeMap<QueueId, u32>,
+    agents_by_last_counted: &'a BTreeSet<(Option<ClusterTime>, AgentId)>,
     usage: BTreeMap<TenantId, Usage>,
     loads: BTreeMap<SiteId, SiteLoad>,
     deadlines: &'a BTreeSet<(ClusterTime, Deadline)>,
@@ -94,6 +99,10 @@ impl Index {
             tenants: &self.tenant_by_name,
             phones: &self.phone_by_name,
             extras: &self.extras,
+            numbers: &self.numbers,
+            queues_by_tenant: &self.queues_by_tenant,
+            served: &self.served,
+            agents_by_last_counted: &self.agents_by_last_counted,
             loads: self.loads.iter().map(|(site, load)| (SiteId(site), *load)).collect(),
             usage: self
                 .usage

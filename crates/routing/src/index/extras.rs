@@ -11,7 +11,7 @@ use crate::{
     flows::Treatment,
     ids::TenantId,
     name::Name,
-    settings::{Extras, Kind, agent, flow::flow_of, number},
+    settings::{Extras, Kind, Setting, agent, flow::flow_of, number, queue},
     trunk::Trunk,
 };
 
@@ -25,6 +25,12 @@ pub(crate) struct ExtrasIndex {
     pub(crate) numbers_by_flow: BTreeSet<(TenantId, Name, Name)>,
     /// What waiting callers hear, by the queue's tenant and name.
     pub(crate) treatments: BTreeMap<(TenantId, Name), Arc<Treatment>>,
+    /// The numbers that name an agent as theirs: the tenant, the agent, who need not exist, and the number.
+    pub(crate) direct_numbers: BTreeSet<(TenantId, Name, Name)>,
+    /// The queues that name a key by which callers decline a recording, even if they do not record.
+    pub(crate) queues_with_decline_key: BTreeSet<(TenantId, Name)>,
+    /// The agents whose minutes of outside calls are limited.
+    pub(crate) agents_with_minutes: BTreeSet<(TenantId, Name)>,
 }
 
 impl ExtrasIndex {
@@ -41,8 +47,17 @@ impl ExtrasIndex {
                 }
                 self.flows.insert(key, flow.into());
             }
-            Kind::Number => self.numbers_by_flow.extend(flow_and_number(row)),
+            Kind::Number => {
+                self.numbers_by_flow.extend(named_by_number(row, &number::FLOW));
+                self.direct_numbers.extend(named_by_number(row, &number::DIRECT));
+            }
+            Kind::Agent if row.values.contains_key(agent::OUTSIDE_MINUTES_MAX.key) => {
+                self.agents_with_minutes.insert(key);
+            }
             Kind::Queue => {
+                if row.values.contains_key(queue::RECORD_DECLINE_KEY.key) {
+                    self.queues_with_decline_key.insert(key.clone());
+                }
                 self.treatments.extend(Treatment::of(&row.values).map(|it| (key, it.into())));
             }
             _ => {}
@@ -60,8 +75,19 @@ impl ExtrasIndex {
                 self.flows.remove(&key);
                 self.flow_priorities.remove(&key);
             }
-            Kind::Number => _ = flow_and_number(row).map(|it| self.numbers_by_flow.remove(&it)),
-            Kind::Queue => _ = self.treatments.remove(&key),
+            Kind::Number => {
+                if let Some(flow) = named_by_number(row, &number::FLOW) {
+                    self.numbers_by_flow.remove(&flow);
+                }
+                if let Some(direct) = named_by_number(row, &number::DIRECT) {
+                    self.direct_numbers.remove(&direct);
+                }
+            }
+            Kind::Agent => _ = self.agents_with_minutes.remove(&key),
+            Kind::Queue => {
+                self.treatments.remove(&key);
+                self.queues_with_decline_key.remove(&key);
+            }
             _ => {}
         }
         if let Some(number) = agent_number(row) {
@@ -70,9 +96,10 @@ impl ExtrasIndex {
     }
 }
 
-fn flow_and_number(row: &Extras) -> Option<(TenantId, Name, Name)> {
-    let flow = row.values.get(number::FLOW.key)?.as_text()?.parse().ok()?;
-    Some((row.owner, flow, row.name.clone()))
+/// The tenant of a number, what this setting of it names, and the number.
+fn named_by_number(row: &Extras, setting: &Setting) -> Option<(TenantId, Name, Name)> {
+    let named = row.values.get(setting.key)?.as_text()?.parse().ok()?;
+    Some((row.owner, named, row.name.clone()))
 }
 
 fn agent_number(row: &Extras) -> Option<(TenantId, String)> {

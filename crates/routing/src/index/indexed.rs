@@ -132,6 +132,8 @@ pub(crate) struct IndexedAgent {
     pub(crate) missed_until: Option<ClusterTime>,
     /// A copy of [`Agent::waits_for_phone`].
     pub(crate) waits_for_phone: bool,
+    /// The quarter whose figures are in their row. `None` while they are logged in, when every quarter has some of theirs.
+    pub(crate) last_counted: Option<ClusterTime>,
 }
 
 impl IndexedAgent {
@@ -147,6 +149,7 @@ impl IndexedAgent {
             ends_at: agent.work.ends_at(),
             missed_until: agent.missed_until,
             waits_for_phone: agent.waits_for_phone(),
+            last_counted: (agent.login == LoginState::LoggedOut).then_some(agent.counted.start),
         }
     }
 }

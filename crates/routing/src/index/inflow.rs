@@ -15,6 +15,8 @@ pub(crate) struct Inflow {
     numbers: BTreeMap<(QueueId, u8), u32>,
     /// Queues, each with one whose rules send contacts to it.
     sources: BTreeSet<(QueueId, QueueId)>,
+    /// Queues, each with one that is retiring into it.
+    heirs: BTreeSet<(QueueId, QueueId)>,
 }
 
 impl Inflow {
@@ -33,14 +35,26 @@ impl Inflow {
 
     pub(crate) fn add_queue(&mut self, queue: &Queue) {
         self.sources.extend(targets(queue).map(|to| (to, queue.id)));
+        self.heirs.extend(heir(queue).map(|to| (to, queue.id)));
     }
 
     pub(crate) fn remove_queue(&mut self, queue: &Queue) {
-        targets(queue).for_each(|to| self.remove_way(queue.id, to));
+        for to in targets(queue) {
+            self.sources.remove(&(to, queue.id));
+        }
+        if let Some(to) = heir(queue) {
+            self.heirs.remove(&(to, queue.id));
+        }
     }
 
-    pub(crate) fn remove_way(&mut self, from: QueueId, to: QueueId) {
-        self.sources.remove(&(to, from));
+    /// The queues whose rules send contacts to this one, the oldest first.
+    pub(crate) fn sources_of(&self, queue: QueueId) -> impl Iterator<Item = QueueId> {
+        self.sources.range((queue, QueueId(0))..=(queue, QueueId(u32::MAX))).map(|(_, from)| *from)
+    }
+
+    /// True while some queue is retiring into this one.
+    pub(crate) fn is_heir(&self, queue: QueueId) -> bool {
+        self.heirs.range((queue, QueueId(0))..).next().is_some_and(|(to, _)| *to == queue)
     }
 
     /// True while some number or list gives a priority.
@@ -85,4 +99,11 @@ fn targets(queue: &Queue) -> impl Iterator<Item = QueueId> {
         Target::Away => None,
     });
     overflow.chain(queue.rules.also.iter().map(|also| also.queue))
+}
+
+fn heir(queue: &Queue) -> Option<QueueId> {
+    match queue.retiring.as_ref()?.to {
+        Target::Queue(to) => Some(to),
+        Target::Away => None,
+    }
 }

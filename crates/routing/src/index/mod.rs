@@ -18,6 +18,7 @@ mod extras;
 pub(crate) mod filter;
 pub(crate) mod indexed;
 pub(crate) mod inflow;
+pub(crate) mod numbers;
 mod planes;
 pub(crate) mod queue_lines;
 pub(crate) mod site_seats;
@@ -32,6 +33,7 @@ use self::{
     filter::{Attribute, Columns},
     indexed::{IndexedAgent, IndexedContact},
     inflow::Inflow,
+    numbers::NumbersIndex,
     planes::Column,
     queue_lines::{Class, ClassId, ClassKey, Head, Lane, LineKind, QueueLines},
     site_seats::{Order, Seat},
@@ -90,6 +92,12 @@ pub(crate) struct Index {
     pub(crate) tenant_by_name: BTreeMap<Name, TenantId>,
     pub(crate) phone_by_name: BTreeMap<(TenantId, Name), PhoneId>,
     pub(crate) extras: ExtrasIndex,
+    pub(crate) numbers: NumbersIndex,
+    pub(crate) queues_by_tenant: BTreeSet<(TenantId, QueueId)>,
+    /// How many agents serve each queue, at work or not. No zeros are kept.
+    served: BTreeMap<QueueId, u32>,
+    /// All agents, by [`IndexedAgent::last_counted`].
+    pub(crate) agents_by_last_counted: BTreeSet<(Option<ClusterTime>, AgentId)>,
     /// The load of each site. Empty entries are removed.
     loads: Dense<SiteLoad>,
     /// What each tenant has.
@@ -240,6 +248,22 @@ impl Index {
     /// Agents at work at a site who serve a contact's queue and take its channel.
     pub(crate) fn staff_at(&self, contact: &Contact, site: SiteId) -> u32 {
         self.channel_agents(contact.channel).staff_at(contact.queue, site, &self.columns)
+    }
+
+    /// The agents who are at work for calls at a site, and have an attribute. It looks at 64 seats at once.
+    pub(crate) fn at_work_with(
+        &self,
+        attribute: Attribute,
+        site: SiteId,
+    ) -> impl Iterator<Item = AgentId> {
+        let site_seats = self.channel_agents(Channel::Voice).seats_by_site.get(site.0);
+        let found = site_seats.zip(self.columns.find(attribute));
+        found.into_iter().flat_map(|(site_seats, column)| site_seats.at_work(column))
+    }
+
+    /// True while some agent serves a queue, at work or not.
+    pub(crate) fn is_served(&self, queue: QueueId) -> bool {
+        self.served.contains_key(&queue)
     }
 
     fn change_load(&mut self, before: Option<&IndexedAgent>, after: Option<&IndexedAgent>) {

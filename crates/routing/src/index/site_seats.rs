@@ -115,6 +115,14 @@ struct Block {
 }
 
 impl Block {
+    fn agents_in(&self, mut slots: u64) -> impl Iterator<Item = AgentId> {
+        std::iter::from_fn(move || {
+            let agent = self.agents.get(slots.trailing_zeros() as usize)?;
+            slots &= slots - 1;
+            Some(*agent)
+        })
+    }
+
     fn pass(&self, filter: &Filter) -> u64 {
         let find = |agent: AgentId| {
             let slots = self.agents.iter().enumerate();
@@ -209,13 +217,14 @@ impl SiteSeats {
 
     /// The agents on duty who pass the filter.
     pub(crate) fn on_duty(&self, filter: &Filter) -> impl Iterator<Item = AgentId> {
-        self.blocks.iter().flat_map(|block| {
-            let mut slots = block.on_duty & block.pass(filter);
-            std::iter::from_fn(move || {
-                let agent = block.agents.get(slots.trailing_zeros() as usize)?;
-                slots &= slots - 1;
-                Some(*agent)
-            })
+        self.blocks.iter().flat_map(|block| block.agents_in(block.on_duty & block.pass(filter)))
+    }
+
+    /// The agents at work who have any level in this column.
+    pub(crate) fn at_work(&self, column: Column) -> impl Iterator<Item = AgentId> {
+        let staffed = self.blocks.iter().filter(|block| block.staffed != 0);
+        staffed.flat_map(move |block| {
+            block.agents_in(block.staffed & block.planes.at_least(column, 1))
         })
     }
 

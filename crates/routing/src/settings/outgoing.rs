@@ -10,6 +10,7 @@ use super::{
 use crate::{
     entity::{Agent, Queue},
     ids::{AgentId, QueueId, TenantId},
+    index::numbers::Rank,
     limits::OUTSIDE_NUMBERS_MAX,
     name::{CallerNumber, Name},
     number_class::{NumberClass, NumberRanges},
@@ -248,6 +249,14 @@ impl State {
         }
     }
 
+    /// True when the minutes of a tenant, or of any of its agents, are limited.
+    #[must_use]
+    pub fn limits_minutes(&self, tenant: TenantId) -> bool {
+        let mut from = self.index.extras.agents_with_minutes.range((tenant, Name::before_all())..);
+        from.next().is_some_and(|(of, _)| *of == tenant)
+            || self.of_tenant(tenant, &center::OUTSIDE_MINUTES_MAX).is_some()
+    }
+
     /// The queue for which an agent calls unless they name one.
     #[must_use]
     pub fn calls_for(&self, row: &Agent) -> Option<&Queue> {
@@ -275,16 +284,16 @@ impl State {
             let number = self.numbers.get(&chosen.parse().ok()?)?;
             return (number.tenant == row.tenant).then(|| number.number.clone());
         }
-        let own = self.numbers.iter().filter(|it| it.queue == row.id && is_dialable(&it.number));
-        let own = own.min_by_key(|it| (self.direct_agent(it).is_some(), &it.number));
-        // No number leads to a queue for voicemail, and its callers are still called back.
-        own.map(|it| it.number.clone()).or_else(|| self.first_number(row.tenant))
+        let best = self.index.numbers.of_queue(row.id).next();
+        match best {
+            Some((Rank::Shared | Rank::Direct, number)) => Some(number.clone()),
+            // No number leads to a queue for voicemail, and its callers are still called back.
+            Some((Rank::Undialable, _)) | None => self.first_number(row.tenant),
+        }
     }
 
     pub(super) fn first_number(&self, tenant: TenantId) -> Option<Name> {
-        let mut own =
-            self.numbers.iter().filter(|it| it.tenant == tenant && is_dialable(&it.number));
-        own.find(|it| self.direct_agent(it).is_none()).map(|it| it.number.clone())
+        self.index.numbers.first_shared(tenant).cloned()
     }
 }
 
@@ -292,10 +301,6 @@ impl State {
 pub fn numbers_reached_by(number: &str) -> impl Iterator<Item = &str> {
     let shorter = (SUBSCRIBER_DIGITS_MIN + 1..number.len()).filter_map(|end| number.get(..end));
     shorter.chain([number])
-}
-
-fn is_dialable(number: &Name) -> bool {
-    number.as_str().bytes().all(|byte| byte == b'+' || byte.is_ascii_digit())
 }
 
 fn check_bars(holder: Holder<'_>, number: &str, classes: &[NumberClass]) -> Result<(), Ban> {

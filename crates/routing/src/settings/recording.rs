@@ -51,6 +51,15 @@ impl State {
         })
     }
 
+    /// True when callers can decline the recording by a key in some queue of a tenant.
+    #[must_use]
+    pub fn has_decline_key(&self, tenant: TenantId) -> bool {
+        let from = self.index.extras.queues_with_decline_key.range((tenant, Name::before_all())..);
+        let own = from.take_while(|(of, _)| *of == tenant);
+        own.filter_map(|(_, name)| self.recording_rules(self.queue_named(tenant, name)?))
+            .any(|rules| rules.decline_key.is_some())
+    }
+
     #[must_use]
     pub fn forbids_recording(&self, row: &Queue) -> bool {
         self.of_queue(row, &queue::RECORD_FORBIDDEN).is_some()

@@ -88,6 +88,21 @@ impl State {
         shares
     }
 
+    /// The agents who are logged in, by their ids.
+    pub fn logged_in_agents(&self) -> impl Iterator<Item = &Agent> {
+        self.agents_last_counted(None).filter_map(|id| self.agents.get(&id))
+    }
+
+    /// The agents whose rows may have figures of a quarter: those who are logged in, and those who have last worked in it.
+    pub fn agents_counted_in(&self, start: ClusterTime) -> impl Iterator<Item = AgentId> {
+        self.agents_last_counted(None).chain(self.agents_last_counted(Some(start)))
+    }
+
+    fn agents_last_counted(&self, start: Option<ClusterTime>) -> impl Iterator<Item = AgentId> {
+        let all = (start, AgentId(0))..=(start, AgentId(u32::MAX));
+        self.index.agents_by_last_counted.range(all).map(|(_, agent)| *agent)
+    }
+
     /// The quarter in which agents' rows count now.
     pub(super) fn quarter_of_agents(&self) -> Quarter {
         Quarter { of_log: interval_of(self.counters.now), of_clock: self.interval() }

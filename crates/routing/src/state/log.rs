@@ -196,6 +196,11 @@ impl State {
         }
         self.extras.iter().for_each(|row| index.extras.add(row));
         self.index = index;
+        // A rank follows from the names of agents, so it needs their index.
+        for number in self.numbers.iter() {
+            let rank = self.rank_of(number);
+            self.index.numbers.add(number, rank);
+        }
         let sites: Vec<SiteId> = self.sites.iter().map(|site| site.id).collect();
         sites.into_iter().for_each(|site| self.follow_site(site));
     }

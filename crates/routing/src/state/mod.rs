@@ -7,6 +7,7 @@ mod clocks;
 mod common;
 mod counting;
 mod log;
+mod numbers;
 mod rows;
 
 pub use rows::Rows;
@@ -225,6 +226,12 @@ impl State {
         self.queues.get(id)
     }
 
+    /// A tenant's queues, the oldest first.
+    pub fn queues_of_tenant(&self, tenant: TenantId) -> impl Iterator<Item = &Queue> {
+        let from = self.index.queues_by_tenant.range((tenant, QueueId(0))..);
+        from.take_while(move |(of, _)| *of == tenant).filter_map(|(_, id)| self.queues.get(id))
+    }
+
     /// The calendar of this name.
     #[must_use]
     pub fn calendar_named(&self, tenant: TenantId, name: &Name) -> Option<&Calendar> {
@@ -383,7 +390,9 @@ impl State {
     pub(crate) fn insert_agent(&mut self, agent: Agent) {
         self.index.use_of(agent.tenant).agents += 1;
         self.index.add_agent(&agent);
+        let (tenant, name) = (agent.tenant, agent.name.clone());
         self.agents.insert(agent);
+        self.rank_numbers_of(tenant, &name);
     }
 
     pub(crate) fn remove_agent(&mut self, id: AgentId) {
@@ -393,6 +402,7 @@ impl State {
             let counted = (!agent.counted.is_empty()).then_some(agent.counted);
             let (tenant, name) = (agent.tenant, agent.name.clone());
             self.keep_counted(counted);
+            self.rank_numbers_of(tenant, &name);
             self.drop_extras(Kind::Agent, tenant, name);
         }
     }
@@ -546,31 +556,8 @@ impl State {
         tenant: TenantId,
         spellings: &[CallerNumber],
     ) -> Vec<(QueueId, CallerNumber)> {
-        let queues = self.queues.iter().filter(|row| row.tenant == tenant);
+        let queues = self.queues_of_tenant(tenant);
         queues.flat_map(|row| spellings.iter().map(|caller| (row.id, caller.clone()))).collect()
-    }
-
-    pub(crate) fn put_number(&mut self, number: Number) {
-        match self.numbers.get(&number.number) {
-            Some(before) => {
-                self.index.name_agents(before.named_agents(), -1);
-                self.index.inflow.count_number(before, -1);
-            }
-            None => self.index.use_of(number.tenant).numbers += 1,
-        }
-        self.index.name_agents(number.named_agents(), 1);
-        self.index.inflow.count_number(&number, 1);
-        self.numbers.insert(number);
-    }
-
-    pub(crate) fn remove_number(&mut self, number: &Name) {
-        if let Some(number) = self.numbers.remove(number) {
-            self.index.name_agents(number.named_agents(), -1);
-            self.index.inflow.count_number(number, -1);
-            self.index.use_of(number.tenant).numbers -= 1;
-            let (tenant, name) = (number.tenant, number.number.clone());
-            self.drop_extras(Kind::Number, tenant, name);
-        }
     }
 
     pub(crate) fn put_calendar(&mut self, calendar: Calendar) {

@@ -11,8 +11,10 @@ use tandem_routing::{
     invariants,
     limits::{APPLY_WORK_MAX, CLASSES_PER_QUEUE_MAX, CONFIRM_HOLD_MS},
     name::{CallerNumber, Name},
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     state::State,
     time::{ClusterTime, Millis},
+    versions::SHORT_RETIREMENT_SINCE,
 };
 
 const TENANT: TenantId = TenantId::DEFAULT;
@@ -257,5 +259,71 @@ fn a_queues_requirement_counts_for_those_who_wait() {
         let reply = one(&mut state, &queue("not x", 7));
         assert_eq!(reply.is_ok(), fits, "{classes}");
         assert_eq!(too_many(&reply), !fits, "{classes}");
+    }
+}
+
+// Goal: a queue to which nothing refers goes within its entry, however many agents there are. Older entries take the steps
+// that they took.
+#[test]
+fn an_unused_queue_goes_at_once() {
+    for (version, expected) in [(SHORT_RETIREMENT_SINCE - 1, 3), (SHORT_RETIREMENT_SINCE, 0)] {
+        let mut state = center();
+        state.go_by(version);
+        for number in 0..3 * APPLY_WORK_MAX {
+            one(&mut state, &agent(&format!("a{number}"), &[])).unwrap();
+        }
+        let queue = QueueSpec::named(name("old"));
+        one(&mut state, &Command::PutQueue { tenant: TENANT, queue }).unwrap();
+        one(&mut state, &Command::RemoveQueue { tenant: TENANT, queue: name("old") }).unwrap();
+        let mut further_entries = 0;
+        while state.queue_named(TENANT, &name("old")).is_some() {
+            one(&mut state, &Command::ContinueWork).unwrap();
+            further_entries += 1;
+        }
+        assert_eq!(further_entries, expected, "version {version}");
+        assert_eq!(invariants::check(&state), vec![]);
+    }
+}
+
+fn set(kind: Kind, of: &str, key: &str, text: &str) -> Command {
+    let changes = vec![Change { key: key.into(), edit: Edit::Set(Value::Text(text.into())) }];
+    let spec = SettingsSpec { kind, name: name(of), changes, if_missing: IfMissing::Refuse };
+    Command::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }
+}
+
+// Goal: a call shows the first number of its queue that is nobody's direct one, and a number is direct only while its agent
+// exists.
+#[test]
+fn the_shown_number_follows_numbers_and_agents() {
+    let mut state = center();
+    let remove = |number: &str| Command::RemoveNumber { tenant: TENANT, number: name(number) };
+    for (command, expected) in [
+        (number("0800-chat", "anybody"), Some("100")),
+        (number("200", "anybody"), Some("100")),
+        (agent("amy", &[]), Some("100")),
+        (set(Kind::Number, "100", "direct", "amy"), Some("200")),
+        (Command::RemoveAgent { tenant: TENANT, agent: name("amy") }, Some("100")),
+        (agent("amy", &[]), Some("200")),
+        (remove("200"), Some("100")),
+        (remove("100"), None),
+    ] {
+        one(&mut state, &command).unwrap();
+        let sales = state.queue_named(TENANT, &name("sales")).unwrap();
+        assert_eq!(state.shown_number(sales), expected.map(name), "{command:?}");
+        assert_eq!(invariants::check(&state), vec![]);
+    }
+}
+
+// Goal: a key for declining counts only while its queue records, and only for its own tenant.
+#[test]
+fn a_decline_key_needs_a_queue_that_records() {
+    let mut state = center();
+    for (key, text, expected) in
+        [("record", "always", false), ("record_decline_key", "9", true), ("record", "never", false)]
+    {
+        one(&mut state, &set(Kind::Queue, "sales", key, text)).unwrap();
+        assert_eq!(state.has_decline_key(TENANT), expected, "{key} {text}");
+        assert!(!state.has_decline_key(TenantId::CLUSTER));
+        assert_eq!(invariants::check(&state), vec![]);
     }
 }
