@@ -6,12 +6,12 @@ use tandem_flow::play::SoundId;
 use tandem_routing::{
     limits::CONFIRM_HOLD_MS,
     name::{CallerNumber, Name},
-    table::Table,
+    table::{Row, Table},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
 use crate::{
-    access::{Author, Token, TokenDigest},
+    access::{Author, Token, TokenDigest, User, UserKey},
     calls::{
         binding::Binding,
         conversation::{Conversation, Party, Stage},
@@ -20,12 +20,12 @@ use crate::{
         trunk::TrunkLeg,
     },
     declared::{Indexed, Indexing, IndexingRows},
-    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, PhoneId, TenantId},
+    ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, Ordinal, PhoneId, TenantId},
     limits::AUDIO_BYTES_PER_S,
     node::{IdempotencyRow, Node},
-    outgoing::InternalLeg,
+    outgoing::{InternalLeg, OutsideLeg, Promise},
     prompt::Sound,
-    recording::monitoring::CallMonitoring,
+    recording::monitoring::{CallMonitoring, Supervisor},
     visits::{Announcement, RecordedPart, StoredMessage, Visit},
 };
 
@@ -63,6 +63,26 @@ impl Urgency {
     }
 }
 
+/// How many rows of a table each tenant has. No zeros are kept.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Counts(BTreeMap<TenantId, usize>);
+
+impl Counts {
+    pub(crate) fn of(&self, tenant: TenantId) -> usize {
+        self.0.get(&tenant).copied().unwrap_or(0)
+    }
+
+    fn raise(&mut self, tenant: TenantId) {
+        *self.0.entry(tenant).or_default() += 1;
+    }
+
+    fn lower(&mut self, tenant: TenantId) {
+        if let Some(rows @ 2..) = self.0.remove(&tenant) {
+            self.0.insert(tenant, rows - 1);
+        }
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Index {
     /// Ringing legs first: at a takeover they are dealt with before their callers' legs, so that a
@@ -90,6 +110,18 @@ pub(crate) struct Index {
     pub(crate) sessions_by_end: BTreeSet<(UtcMillis, TokenDigest)>,
     /// The idempotency keys of credentials that are limited to a tenant. No zeros are kept.
     pub(crate) keys_by_tenant: BTreeMap<TenantId, usize>,
+    pub(crate) users_by_tenant: Counts,
+    /// The users and tokens that act for an agent, by that agent's tenant and name.
+    pub(crate) users_by_agent: BTreeMap<(TenantId, Name), BTreeSet<UserKey>>,
+    pub(crate) tokens_by_agent: BTreeMap<(TenantId, Name), BTreeSet<TokenDigest>>,
+    pub(crate) outside_legs_by_tenant: Counts,
+    pub(crate) outside_legs_by_agent: BTreeMap<AgentId, BTreeSet<(TenantId, LegId)>>,
+    pub(crate) promises_by_tenant: Counts,
+    /// When each promise is due, which its key begins with.
+    pub(crate) promise_dates: BTreeMap<Ordinal, UtcMillis>,
+    pub(crate) promises_by_number:
+        BTreeMap<(TenantId, CallerNumber), BTreeSet<(UtcMillis, Ordinal)>>,
+    pub(crate) supervisors_by_agent: BTreeMap<AgentId, BTreeSet<(ContactId, LegId)>>,
 }
 
 /// Names the method that adds a row of each table. A table of a call also needs the one that removes it.
@@ -119,12 +151,16 @@ indexed! {
     InternalLeg: add_internal_leg, remove_internal_leg;
     Node: add_node;
     CallMonitoring: add_monitoring, remove_monitoring;
+    OutsideLeg: add_outside_leg, remove_outside_leg;
+    Promise: add_promise;
     RecordedPart: add_recorded, remove_recorded;
     Seat: add_seat;
     Sound: add_sound;
     StoredMessage: add_stored_message, remove_stored_message;
+    Supervisor: add_supervisor, remove_supervisor;
     Token: add_token;
     TrunkLeg: add_trunk_leg, remove_trunk_leg;
+    User: add_user;
     Visit: add_visit, remove_visit;
 }
 
@@ -376,6 +412,9 @@ impl Index {
 
     pub(crate) fn add_token(&mut self, token: &Token) {
         self.tokens_by_holder.insert((token.holder.clone(), token.digest));
+        if let Some(agent) = token.grant.acts_for() {
+            self.tokens_by_agent.entry(agent).or_default().insert(token.digest);
+        }
         if token.is_session() {
             self.sessions_by_end.insert((token.expires, token.digest));
         }
@@ -384,6 +423,60 @@ impl Index {
     pub(crate) fn remove_token(&mut self, token: &Token) {
         self.tokens_by_holder.remove(&(token.holder.clone(), token.digest));
         self.sessions_by_end.remove(&(token.expires, token.digest));
+        if let Some(agent) = token.grant.acts_for() {
+            remove_from(&mut self.tokens_by_agent, &agent, &token.digest);
+        }
+    }
+
+    pub(crate) fn add_user(&mut self, user: &User) {
+        self.users_by_tenant.raise(user.grant.tenant);
+        if let Some(agent) = user.grant.acts_for() {
+            self.users_by_agent.entry(agent).or_default().insert(user.key());
+        }
+    }
+
+    pub(crate) fn remove_user(&mut self, user: &User) {
+        self.users_by_tenant.lower(user.grant.tenant);
+        if let Some(agent) = user.grant.acts_for() {
+            remove_from(&mut self.users_by_agent, &agent, &user.key());
+        }
+    }
+
+    pub(crate) fn add_outside_leg(&mut self, row: &OutsideLeg) {
+        self.outside_legs_by_tenant.raise(row.tenant);
+        if let Some(agent) = row.agent {
+            self.outside_legs_by_agent.entry(agent).or_default().insert(row.key());
+        }
+    }
+
+    pub(crate) fn remove_outside_leg(&mut self, row: &OutsideLeg) {
+        self.outside_legs_by_tenant.lower(row.tenant);
+        if let Some(agent) = row.agent {
+            remove_from(&mut self.outside_legs_by_agent, &agent, &row.key());
+        }
+    }
+
+    pub(crate) fn add_promise(&mut self, row: &Promise) {
+        self.promises_by_tenant.raise(row.tenant);
+        self.promise_dates.insert(row.id, row.due);
+        self.promises_by_number
+            .entry((row.tenant, row.number.clone()))
+            .or_default()
+            .insert(row.key());
+    }
+
+    pub(crate) fn remove_promise(&mut self, row: &Promise) {
+        self.promises_by_tenant.lower(row.tenant);
+        self.promise_dates.remove(&row.id);
+        remove_from(&mut self.promises_by_number, &(row.tenant, row.number.clone()), &row.key());
+    }
+
+    pub(crate) fn add_supervisor(&mut self, row: &Supervisor) {
+        self.supervisors_by_agent.entry(row.agent).or_default().insert(row.key());
+    }
+
+    pub(crate) fn remove_supervisor(&mut self, row: &Supervisor) {
+        remove_from(&mut self.supervisors_by_agent, &row.agent, &row.key());
     }
 }
 
@@ -407,6 +500,7 @@ fn returning(row: &Conversation) -> Option<(ClusterTime, Expiry)> {
     }
 }
 
+/// No empty sets are kept.
 fn remove_from<K: Ord, T: Ord>(sets: &mut BTreeMap<K, BTreeSet<T>>, key: &K, item: &T) {
     if let Some(set) = sets.get_mut(key) {
         set.remove(item);

@@ -108,10 +108,11 @@ impl Machine {
     }
 
     pub(super) fn remove_user(&mut self, key: &UserKey) {
-        if let Some(author) = self.users.remove(key).map(User::author) {
-            self.end_sessions(&author, None);
-            self.wrong_codes.remove(key);
-        }
+        let Some(user) = self.users.remove(key) else { return };
+        self.index.remove_user(user);
+        let author = user.author();
+        self.end_sessions(&author, None);
+        self.wrong_codes.remove(key);
     }
 
     fn check_owner(&self, tenant: TenantId) -> Result<(), AccessRejection> {
@@ -132,10 +133,8 @@ impl Machine {
         let before = self.users.get(&(grant.tenant, name.to_owned())).cloned();
         if before.is_none() {
             room("users", self.users.len(), USERS_MAX)?;
-            if grant.tenant != TenantId::CLUSTER && self.users.len() >= USERS_PER_TENANT_MAX {
-                let first = (grant.tenant, String::new());
-                let own = self.users.iter_from(&first);
-                let own = own.take_while(|row| row.grant.tenant == grant.tenant).count();
+            if grant.tenant != TenantId::CLUSTER {
+                let own = self.index.users_by_tenant.of(grant.tenant);
                 room("users of this tenant", own, USERS_PER_TENANT_MAX)?;
             }
         }
@@ -151,6 +150,10 @@ impl Machine {
         // A session holds the grant that it was opened with.
         if before.as_ref() != Some(&user) {
             self.end_sessions(&user.author(), None);
+            if let Some(before) = &before {
+                self.index.remove_user(before);
+            }
+            self.index.add_user(&user);
             self.users.insert(user);
         }
         Ok(())
@@ -208,6 +211,9 @@ impl Machine {
             let own = self.tokens_by(token.holder.tenant, Proof::Token).count();
             room("tokens of this tenant", own, TOKENS_PER_TENANT_MAX)?;
         }
+        if let Some(replaced) = self.tokens.get(&token.digest) {
+            self.index.remove_token(replaced);
+        }
         self.index.add_token(&token);
         self.tokens.insert(token);
         Ok(())
@@ -258,6 +264,25 @@ impl Machine {
         Ok(())
     }
 
+    /// Tokens are indexed by their tenant and then by their proof, so this steps from one tenant to the next.
+    fn end_signed_on_sessions(&mut self) {
+        let mut next = Some(TenantId::CLUSTER);
+        while let Some(tenant) = next {
+            let going: Vec<TokenDigest> =
+                self.tokens_by(tenant, Proof::SignOn).map(Row::key).collect();
+            going.into_iter().for_each(|digest| self.remove_token(digest));
+            next = self.next_tenant_with_tokens(tenant);
+        }
+    }
+
+    fn next_tenant_with_tokens(&self, after: TenantId) -> Option<TenantId> {
+        let tenant = TenantId(after.0.checked_add(1)?);
+        let first = Author { tenant, proof: Proof::Nothing, name: String::new() };
+        let (holder, _) =
+            self.index.tokens_by_holder.range((first, TokenDigest::default())..).next()?;
+        Some(holder.tenant)
+    }
+
     fn set_provider(&mut self, provider: Option<&Provider>) -> Result<(), Rejection> {
         for rule in provider.iter().flat_map(|provider| &provider.rules) {
             self.check_owner(rule.grant.tenant)?;
@@ -269,7 +294,7 @@ impl Machine {
                 && new.rules.starts_with(&old.rules)
         });
         if !keeps_sessions {
-            self.remove_tokens(|token| token.holder.proof == Proof::SignOn);
+            self.end_signed_on_sessions();
         }
         let Some(mut provider) = provider.cloned() else {
             self.provider.remove(&());

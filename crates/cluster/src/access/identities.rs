@@ -35,6 +35,14 @@ rows! {
     FormerTenant by TenantId: |row| (TenantId::CLUSTER, row.id), |id| id.0.to_be_bytes();
 }
 
+impl Grant {
+    /// The tenant and the name of the agent for whom it acts.
+    pub(crate) fn acts_for(&self) -> Option<(TenantId, Name)> {
+        let tenant = if self.tenant == TenantId::CLUSTER { TenantId::DEFAULT } else { self.tenant };
+        Some((tenant, self.agent.clone()?))
+    }
+}
+
 impl Machine {
     /// What happened under an agent's name before this time was somebody else's.
     #[must_use]
@@ -52,7 +60,7 @@ impl Machine {
         if self.header().machine_version < IDENTITIES_SINCE {
             return;
         }
-        let (at, mut has_lost_agent) = (self.now(), false);
+        let (at, mut leavers) = (self.now(), Vec::new());
         for (id, before) in self.queue.agents().changed() {
             match (before, self.queue.agents().get(id)) {
                 (None, Some(row)) if row.tenant != TenantId::TESTS => {
@@ -60,7 +68,7 @@ impl Machine {
                 }
                 (Some(row), None) if row.tenant != TenantId::TESTS => {
                     self.hires.remove(id);
-                    has_lost_agent = true;
+                    leavers.push((row.tenant, row.name.clone()));
                 }
                 _ => {}
             }
@@ -77,20 +85,18 @@ impl Machine {
             let Some(oldest) = self.former_tenants.iter().next().map(Row::key) else { break };
             self.former_tenants.remove(&oldest);
         }
-        if has_lost_agent {
-            self.end_grants_without_agent();
+        for agent in &leavers {
+            self.end_grants_if_gone(agent);
         }
-    }
-
-    fn lacks_its_agent(&self, grant: &Grant) -> bool {
-        let tenant =
-            if grant.tenant == TenantId::CLUSTER { TenantId::DEFAULT } else { grant.tenant };
-        grant.agent.as_ref().is_some_and(|name| self.queue.agent_named(tenant, name).is_none())
     }
 
     /// The agent may have been removed since the node has looked.
     pub(super) fn check_agent_of(&self, grant: &Grant) -> Result<(), Rejection> {
-        if self.header().machine_version >= IDENTITIES_SINCE && self.lacks_its_agent(grant) {
+        let is_missing =
+            |(tenant, name): (TenantId, Name)| self.queue.agent_named(tenant, &name).is_none();
+        if self.header().machine_version >= IDENTITIES_SINCE
+            && grant.acts_for().is_some_and(is_missing)
+        {
             return Err(Rejection::AgentMustExist);
         }
         Ok(())
@@ -98,13 +104,23 @@ impl Machine {
 
     /// Removes the users, tokens and sessions that act for an agent who does not exist.
     pub(crate) fn end_grants_without_agent(&mut self) {
-        let users = self.users.iter().filter(|row| self.lacks_its_agent(&row.grant));
-        users.map(Row::key).collect::<Vec<_>>().iter().for_each(|key| self.remove_user(key));
-        let tokens = self.tokens.iter().filter(|row| self.lacks_its_agent(&row.grant));
-        tokens
-            .map(Row::key)
-            .collect::<Vec<_>>()
-            .into_iter()
-            .for_each(|digest| self.remove_token(digest));
+        let named = self.index.users_by_agent.keys().chain(self.index.tokens_by_agent.keys());
+        let agents: Vec<(TenantId, Name)> = named.cloned().collect();
+        for agent in &agents {
+            self.end_grants_if_gone(agent);
+        }
+    }
+
+    /// One command may remove an agent and add another of the same name, who keeps the credentials.
+    fn end_grants_if_gone(&mut self, agent: &(TenantId, Name)) {
+        if self.queue.agent_named(agent.0, &agent.1).is_some() {
+            return;
+        }
+        for key in self.index.users_by_agent.get(agent).cloned().unwrap_or_default() {
+            self.remove_user(&key);
+        }
+        for digest in self.index.tokens_by_agent.get(agent).cloned().unwrap_or_default() {
+            self.remove_token(digest);
+        }
     }
 }

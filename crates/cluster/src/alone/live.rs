@@ -299,7 +299,7 @@ impl Machine {
         if self.internal_leg_of(agent).is_none() {
             self.queue.end_listening(agent, Listening::InternalCall, events);
         }
-        if self.supervisors().iter().all(|row| row.agent != agent) {
+        if self.calls_of_supervisor(agent).next().is_none() {
             self.queue.end_listening(agent, Listening::Supervising, events);
         }
         self.end_pause_for_emergency(agent, events);

@@ -93,11 +93,16 @@ impl Machine {
     }
 
     /// Removes the phone, seats and PIN of a removed agent.
-    pub(crate) fn forget_agent(&mut self, agent: AgentId, events: &mut Vec<Event>) {
+    pub(crate) fn forget_agent(
+        &mut self,
+        tenant: TenantId,
+        agent: AgentId,
+        events: &mut Vec<Event>,
+    ) {
         self.forget_phone(agent.into(), events);
         self.leave_seats(agent, events);
         self.remove_pin(agent);
-        self.forget_usages(|_, row| row.agent == Some(agent));
+        self.forget_usage_of(tenant, agent);
     }
 
     /// Removes the bindings, secret and seat of a removed phone.

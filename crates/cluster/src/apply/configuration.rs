@@ -45,8 +45,8 @@ impl Machine {
         for phone in removed_phones {
             self.forget_phone(phone, events);
         }
-        for agent in leavers {
-            self.forget_agent(agent, events);
+        for (tenant, agent) in leavers {
+            self.forget_agent(tenant, agent, events);
         }
         apply.changes.iter().for_each(|change| self.forget_removed_trunk(change));
         apply.changes.iter().for_each(|change| self.forget_removed_tenants_prompts(change));
@@ -65,10 +65,10 @@ impl Machine {
     }
 
     /// The existing agents that these changes remove.
-    fn leavers(&self, changes: &[QueueCommand]) -> Vec<AgentId> {
+    fn leavers(&self, changes: &[QueueCommand]) -> Vec<(TenantId, AgentId)> {
         let leaver = |change: &QueueCommand| match change {
             QueueCommand::RemoveAgent { tenant, agent } => {
-                self.queue.agent_named(*tenant, agent).map(|row| row.id)
+                self.queue.agent_named(*tenant, agent).map(|row| (row.tenant, row.id))
             }
             _ => None,
         };

@@ -52,14 +52,9 @@ impl Machine {
                 ids.extend(self.monitorings().iter().map(|row| row.contact));
             }
             if !self.supervisors().is_empty() {
-                let agents: BTreeSet<_> =
-                    self.queue.agents().changed().map(|(id, _)| *id).collect();
-                ids.extend(
-                    self.supervisors()
-                        .iter()
-                        .filter(|row| agents.contains(&row.agent))
-                        .map(|row| row.contact),
-                );
+                for (agent, _) in self.queue.agents().changed() {
+                    ids.extend(self.calls_of_supervisor(*agent).map(|row| row.contact));
+                }
             }
         }
         for id in ids {

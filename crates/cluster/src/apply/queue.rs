@@ -12,7 +12,7 @@ impl Machine {
     pub(crate) fn run_queue(&mut self, command: &QueueCommand, events: &mut Vec<Event>) -> Outcome {
         let leaver = match command {
             QueueCommand::RemoveAgent { tenant, agent } => {
-                self.queue.agent_named(*tenant, agent).map(|row| row.id)
+                self.queue.agent_named(*tenant, agent).map(|row| (row.tenant, row.id))
             }
             _ => None,
         };
@@ -30,8 +30,8 @@ impl Machine {
             events.truncate(before);
             return Err(missing);
         }
-        if let Some(agent) = leaver {
-            self.forget_agent(agent, events);
+        if let Some((tenant, agent)) = leaver {
+            self.forget_agent(tenant, agent, events);
         }
         if let Some(phone) = removed_phone {
             self.forget_phone(phone, events);

@@ -195,7 +195,7 @@ impl Machine {
         for (name, sealed) in agents() {
             let Some(id) = self.queue.agent_named(TENANT, name).map(|row| row.id) else { continue };
             // The phone of the last use is gone, and must not be rung.
-            self.forget_agent(id, events);
+            self.forget_agent(TENANT, id, events);
             self.put_credential(TENANT, name, realm, sealed)?;
             let (agent, as_state) = (name.clone(), Readiness::NotReady(None));
             let log_in = QueueCommand::LogIn { tenant: TENANT, agent, as_state };

@@ -210,7 +210,7 @@ impl Machine {
                     |site| state.site_intervals().get(&(start, site)).cloned().unwrap_or_default();
                 let mut sites: BTreeMap<SiteId, SiteInterval> =
                     state.sites().iter().map(|row| (row.id, counted(row.id))).collect();
-                for agent in state.agents().iter().filter(|row| row.tenant != TenantId::TESTS) {
+                for agent in state.logged_in_agents().filter(|row| row.tenant != TenantId::TESTS) {
                     sites.entry(agent.site).or_default().count_time(&agent.work, going_on(agent));
                 }
                 let name = |id| state.sites().get(&id).map_or("", |row| row.name.as_str());
@@ -227,7 +227,12 @@ impl Machine {
                 let mut rows: BTreeMap<AgentId, AgentInterval> =
                     rows.map(|row| (row.agent, *row)).collect();
                 let mut entries = Vec::new();
-                for agent in state.agents().iter() {
+                // All others have nothing in this quarter, and a block leaves those out.
+                let mut ids: Vec<AgentId> =
+                    state.agents_counted_in(start).chain(rows.keys().copied()).collect();
+                ids.sort();
+                ids.dedup();
+                for agent in ids.iter().filter_map(|id| state.agents().get(id)) {
                     let mut sums = rows.remove(&agent.id).unwrap_or_default();
                     if agent.counted.start == start {
                         sums.add(&agent.counted);

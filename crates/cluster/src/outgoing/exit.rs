@@ -170,26 +170,21 @@ impl Machine {
     /// The limit that leaves no room for one.
     pub fn outside_room(&self, exit: OutsideCallRequest) -> Result<Millis, Refusal> {
         let mut length = self.queue.outside_call_max(exit.tenant);
-        let first = (exit.tenant, LegId::default());
         for agent in self.payers(exit) {
             let OutsideLimits { calls, minutes } = self.limits_of_this_side(exit.tenant, agent);
-            let running = || {
-                let all = self.outside_legs.iter_from(&first);
-                all.take_while(|row| row.tenant == exit.tenant)
-                    .filter(|row| agent.is_none() || row.agent == agent)
-            };
             let reached = |limit| Refusal::LimitIsReached {
                 limit,
                 agent: agent.and_then(|id| self.name_for(exit.tenant, id)),
             };
-            let elsewhere =
-                || if agent.is_none() { self.outside_calls_elsewhere(exit.tenant) } else { 0 };
-            if calls.is_some_and(|most| (running().count() + elsewhere()) as u64 >= most) {
+            if calls.is_some_and(|most| self.count_outside_calls(exit.tenant, agent) as u64 >= most)
+            {
                 return Err(reached(Limit::Calls));
             }
             if let Some(most) = minutes {
                 // Each call reserves a minute, or many could begin on the last one.
-                let taken = running().map(|row| self.lasted(row).0.max(MINUTE_MS)).sum::<u64>();
+                let running = self.outside_legs_of(exit.tenant, agent);
+                let taken =
+                    running.iter().map(|row| self.lasted(row).0.max(MINUTE_MS)).sum::<u64>();
                 let left = (most * MINUTE_MS)
                     .saturating_sub(taken + self.lasted_today(exit.tenant, agent).0);
                 if left < MINUTE_MS {
@@ -199,6 +194,27 @@ impl Machine {
             }
         }
         Ok(length)
+    }
+
+    /// The calls that count against the limit of an agent, or else of the tenant as a whole.
+    fn count_outside_calls(&self, tenant: TenantId, agent: Option<AgentId>) -> usize {
+        match agent {
+            Some(_) => self.outside_legs_of(tenant, agent).len(),
+            None => {
+                self.index.outside_legs_by_tenant.of(tenant) + self.outside_calls_elsewhere(tenant)
+            }
+        }
+    }
+
+    /// The legs for which an agent pays, or else all of the tenant's.
+    fn outside_legs_of(&self, tenant: TenantId, agent: Option<AgentId>) -> Vec<&OutsideLeg> {
+        if let Some(agent) = agent {
+            let keys = self.index.outside_legs_by_agent.get(&agent).into_iter().flatten();
+            return keys.filter_map(|key| self.outside_legs.get(key)).collect();
+        }
+        let first = (tenant, LegId::default());
+        let from = self.outside_legs.iter_from(&first);
+        from.take_while(|row| row.tenant == tenant).collect()
     }
 
     /// The tenant, and the agent unless they are lent.
@@ -247,13 +263,9 @@ impl Machine {
         let leg = self.open_outside_leg(call).ok_or(Refusal::NoTrunk)?;
         if self.header().machine_version >= OUTGOING_SINCE && exit.tenant != TenantId::TESTS {
             let agent = self.payers(exit).last().flatten();
-            self.outside_legs.insert(OutsideLeg {
-                tenant: exit.tenant,
-                leg,
-                agent,
-                answered: None,
-                length_max,
-            });
+            let row = OutsideLeg { tenant: exit.tenant, leg, agent, answered: None, length_max };
+            self.index.add_outside_leg(&row);
+            self.outside_legs.insert(row);
         }
         Ok(leg)
     }
@@ -344,6 +356,9 @@ impl Machine {
 
     /// Divides the minutes that are left among the calls that use them up, so that together they end at the limit.
     fn share_minutes(&mut self, tenant: TenantId) {
+        if !self.queue.limits_minutes(tenant) {
+            return;
+        }
         let first = (tenant, LegId::default());
         let talking = || {
             let all = self.outside_legs.iter_from(&first);
@@ -382,7 +397,7 @@ impl Machine {
         &mut self,
         key: (TenantId, LegId),
     ) -> Option<(Option<AgentId>, Millis)> {
-        let row = self.outside_legs.remove(&key).cloned().filter(|row| row.answered.is_some())?;
+        let row = self.remove_outside_leg(key).filter(|row| row.answered.is_some())?;
         let lasted = self.lasted(&row);
         self.charge(row.tenant, row.agent, lasted);
         Some((row.agent, lasted))
@@ -391,8 +406,14 @@ impl Machine {
     /// Gives back what a leg had reserved, and charges nobody, because another side has the leg.
     pub(crate) fn waive_outside_leg(&mut self, id: LegId) {
         if let Some(tenant) = self.legs().get(&id).map(|leg| leg.tenant) {
-            self.outside_legs.remove(&(tenant, id));
+            self.remove_outside_leg((tenant, id));
         }
+    }
+
+    fn remove_outside_leg(&mut self, key: (TenantId, LegId)) -> Option<OutsideLeg> {
+        let row = self.outside_legs.remove(&key)?;
+        self.index.remove_outside_leg(row);
+        Some(row.clone())
     }
 
     /// Adds the time of a call that has ended to today's.
@@ -456,9 +477,18 @@ impl Machine {
         self.usages.insert(row);
     }
 
-    pub(crate) fn forget_usages(&mut self, is_gone: impl Fn(&Self, &Usage) -> bool) {
-        for key in
-            self.usages.iter().filter(|row| is_gone(self, row)).map(Row::key).collect::<Vec<_>>()
+    /// An agent pays only for the calls of their own tenant, so they have no other row.
+    pub(crate) fn forget_usage_of(&mut self, tenant: TenantId, agent: AgentId) {
+        self.usages.remove(&(tenant, Some(agent)));
+    }
+
+    pub(crate) fn forget_usages_of_removed_tenants(&mut self) {
+        for key in self
+            .usages
+            .iter()
+            .filter(|row| !self.has_tenant(row.tenant))
+            .map(Row::key)
+            .collect::<Vec<_>>()
         {
             self.usages.remove(&key);
         }

@@ -57,8 +57,7 @@ impl Machine {
             queue.map(|name| self.queue_for_calls(agent.tenant, Some(agent), name)).transpose()?;
         let own = named.or_else(|| self.queue.calls_for(agent));
         // A call inside the center needs a queue only for its times.
-        let any =
-            || own.or_else(|| self.queue.queues().iter().find(|row| row.tenant == agent.tenant));
+        let any = || own.or_else(|| self.queue.queues_of_tenant(agent.tenant).next());
         let (queue, caller) = match &callee {
             Callee::Emergency(_) => return Err(Refusal::NoConversation),
             Callee::Outside(number) => (own, number.clone()),

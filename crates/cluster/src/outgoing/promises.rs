@@ -1,5 +1,7 @@
 //! Callbacks that were promised for a time. When it comes, the promise becomes an ordinary callback in its queue.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     Parties,
@@ -66,7 +68,7 @@ impl Machine {
         due: UtcMillis,
     ) -> Outcome {
         let agent = agent.map(|name| self.agent_id(tenant, name)).transpose()?;
-        let own = self.promises.iter().filter(|row| row.tenant == tenant).count();
+        let own = self.index.promises_by_tenant.of(tenant);
         for (count, limit) in [(own, PROMISES_PER_TENANT_MAX), (self.promises.len(), PROMISES_MAX)]
         {
             if count >= limit {
@@ -81,6 +83,7 @@ impl Machine {
             .map_err(Rejection::Conversation)?;
         self.tell_of_promise(&row, PromiseStep::Made);
         let id = row.id;
+        self.index.add_promise(&row);
         self.promises.insert(row);
         Ok(Reply::Promised(id))
     }
@@ -142,27 +145,31 @@ impl Machine {
         id: Ordinal,
     ) -> Outcome {
         let agent = agent.map(|name| self.agent_id(tenant, name)).transpose()?;
-        match self.cancel_promises(|row| {
-            (row.tenant, row.id) == (tenant, id) && (agent.is_none() || row.agent == agent)
-        }) {
-            0 => Err(Rejection::PromiseMustExist(id.0)),
-            _ => Ok(Reply::Done),
-        }
+        let due = self.index.promise_dates.get(&id);
+        let row = due.and_then(|due| self.promises.get(&(*due, id)));
+        let row = row.filter(|row| row.tenant == tenant && (agent.is_none() || row.agent == agent));
+        let row = row.cloned().ok_or(Rejection::PromiseMustExist(id.0))?;
+        self.remove_promise(&row);
+        self.tell_of_promise(&row, PromiseStep::Cancelled);
+        Ok(Reply::Done)
     }
 
+    /// The events come in the order in which the promises were due, whatever their spelling.
     pub(crate) fn erase_promises(&mut self, tenant: TenantId, spellings: &[CallerNumber]) {
-        self.cancel_promises(|row| row.tenant == tenant && spellings.contains(&row.number));
-    }
-
-    /// Returns how many there were.
-    pub(crate) fn cancel_promises(&mut self, is_meant: impl Fn(&Promise) -> bool) -> usize {
+        let by_number = &self.index.promises_by_number;
+        let found = spellings.iter().filter_map(|number| by_number.get(&(tenant, number.clone())));
+        let keys: BTreeSet<(UtcMillis, Ordinal)> = found.flatten().copied().collect();
         let rows: Vec<Promise> =
-            self.promises.iter().filter(|row| is_meant(row)).cloned().collect();
+            keys.iter().filter_map(|key| self.promises.get(key)).cloned().collect();
         for row in &rows {
-            self.promises.remove(&row.key());
+            self.remove_promise(row);
             self.tell_of_promise(row, PromiseStep::Cancelled);
         }
-        rows.len()
+    }
+
+    fn remove_promise(&mut self, row: &Promise) {
+        self.index.remove_promise(row);
+        self.promises.remove(&row.key());
     }
 
     /// When the next promise is due.
@@ -173,7 +180,7 @@ impl Machine {
     pub(crate) fn keep_due_promises(&mut self, events: &mut Vec<Event>) {
         while self.promise_deadline().is_some_and(|at| at <= self.now()) && self.queue.take_step() {
             let Some(row) = self.promises.iter().next().cloned() else { return };
-            self.promises.remove(&row.key());
+            self.remove_promise(&row);
             let step =
                 self.keep_promise(&row, events).map_or(PromiseStep::Lapsed, PromiseStep::Due);
             self.tell_of_promise(&row, step);

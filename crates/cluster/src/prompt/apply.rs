@@ -144,9 +144,11 @@ impl Machine {
             return Ok(());
         }
         let seconds_with_it = || {
-            let stays = |row: &&Prompt| row.tenant == prompt.tenant && row.key() != prompt.key();
-            let sounds =
-                self.prompts.iter().filter(stays).filter_map(|row| self.sounds.get(&row.sound));
+            let stays = |row: &&Prompt| row.key() != prompt.key();
+            let sounds = self
+                .prompts_of(prompt.tenant)
+                .filter(stays)
+                .filter_map(|row| self.sounds.get(&row.sound));
             let others: u64 = sounds.map(|sound| u64::from(sound.bytes)).sum();
             (others + bytes).div_ceil(AUDIO_BYTES_PER_S)
         };
@@ -202,7 +204,7 @@ impl Machine {
             let gone: Vec<TenantId> =
                 announcing.filter(|tenant| !self.has_tenant(*tenant)).collect();
             gone.into_iter().for_each(|tenant| self.set_announcement(tenant, None));
-            self.forget_usages(|machine, row| !machine.has_tenant(row.tenant));
+            self.forget_usages_of_removed_tenants();
             let loading = self.registers().iter().map(|row| row.tenant);
             let gone: Vec<TenantId> = loading.filter(|tenant| !self.has_tenant(*tenant)).collect();
             self.forget_registers(|row| gone.contains(&row.tenant));

@@ -5,6 +5,7 @@ use tandem_flow::{
     play::{Audio, SoundId},
     speech::Language,
 };
+use tandem_routing::name::Name;
 
 use super::{Part, Prompt, SoundState, sound_id};
 use crate::{ids::TenantId, machine::Machine};
@@ -61,7 +62,9 @@ impl Machine {
 
     /// A tenant's stored prompts, by name and language.
     pub fn prompts_of(&self, tenant: TenantId) -> impl Iterator<Item = &Prompt> {
-        self.prompts.iter().filter(move |row| row.tenant == tenant)
+        let first = (tenant, Name::before_all(), None);
+        let own = self.prompts.iter_from(&first).take_while(|row| row.tenant == tenant);
+        own.collect::<Vec<_>>().into_iter()
     }
 
     /// The length of a sound that is stored whole.

@@ -21,6 +21,7 @@ mod legs;
 mod machine;
 mod node_states;
 mod outages;
+mod promises;
 mod prompts;
 mod refounding;
 mod refusals;

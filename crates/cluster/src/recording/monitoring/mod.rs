@@ -172,6 +172,12 @@ impl Machine {
         rows.collect::<Vec<_>>().into_iter()
     }
 
+    /// The calls in which an agent is a supervisor. Only a merge makes them more than one.
+    pub(crate) fn calls_of_supervisor(&self, agent: AgentId) -> impl Iterator<Item = &Supervisor> {
+        let keys = self.index.supervisors_by_agent.get(&agent).into_iter().flatten();
+        keys.filter_map(|key| self.supervisors.get(key))
+    }
+
     pub(crate) fn supervisors(&self) -> &Table<Supervisor> {
         &self.supervisors
     }

@@ -153,7 +153,7 @@ impl Machine {
         };
         if !row.has_room(Channel::Voice)
             || self.internal_leg_of(agent).is_some()
-            || self.supervisors.iter().any(|other| other.agent == agent)
+            || self.calls_of_supervisor(agent).next().is_some()
         {
             return Err(Refusal::SupervisorIsBusy(row.name.clone()));
         }
@@ -176,6 +176,7 @@ impl Machine {
     fn add_supervisor(&mut self, supervisor: Supervisor, events: &mut Vec<Event>) {
         let (id, agent) = (supervisor.contact, supervisor.agent);
         self.tell_of_supervisor(&supervisor, SupervisorRequest::Observe(supervisor.mode));
+        self.index.add_supervisor(&supervisor);
         self.supervisors.insert(supervisor);
         // The row makes the call one that is followed.
         self.update_monitoring(id, |_| {});
@@ -216,7 +217,7 @@ impl Machine {
     fn give_caller_to(&mut self, supervisor: &Supervisor, events: &mut Vec<Event>) {
         let Supervisor { contact, leg, agent, .. } = *supervisor;
         self.tell_of_supervisor(supervisor, SupervisorRequest::TakeOver);
-        self.supervisors.remove(&(contact, leg));
+        self.remove_supervisor(supervisor);
         let offer = self.queue.call_colleague(contact, agent, events);
         self.queue.colleague_answered(contact, events);
         self.update_leg(leg, |row| row.role = LegRole::Agent { agent, offer });
@@ -289,8 +290,14 @@ impl Machine {
         }
     }
 
+    fn remove_supervisor(&mut self, supervisor: &Supervisor) {
+        if let Some(row) = self.supervisors.remove(&(supervisor.contact, supervisor.leg)) {
+            self.index.remove_supervisor(row);
+        }
+    }
+
     fn forget_supervisor(&mut self, supervisor: &Supervisor, events: &mut Vec<Event>) {
-        self.supervisors.remove(&(supervisor.contact, supervisor.leg));
+        self.remove_supervisor(supervisor);
         if self.other_call_of(supervisor).is_none() {
             self.queue.end_listening(supervisor.agent, Listening::Supervising, events);
         }
@@ -301,9 +308,7 @@ impl Machine {
         if self.header().machine_version < MERGED_COURSE_SINCE {
             return None;
         }
-        self.supervisors
-            .iter()
-            .find(|other| other.agent == supervisor.agent && other.leg != supervisor.leg)
+        self.calls_of_supervisor(supervisor.agent).find(|other| other.leg != supervisor.leg)
     }
 
     /// They stay in the lone site's call, unless their phone has confirmed the other one (R2).
