@@ -4,7 +4,10 @@
 //! `incarnation` has the epoch and lease, `events` SIP messages, `leg/` the stages of a leg, and `registrar`
 //! registrations.
 
-use std::{collections::BTreeMap, time::Instant};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Instant,
+};
 
 use tandem_cluster::{
     calls::leg::{Control, LegPhase, LegRole},
@@ -39,6 +42,8 @@ pub struct CallControl {
     pub(crate) legs: BTreeMap<LegId, Box<Leg>>,
     /// Callers' legs by trunk.
     calls: BTreeMap<TrunkId, usize>,
+    /// The legs of [`Kind::FromPhone`], each with the legs whose requests were put behind it.
+    pub(crate) second_calls: BTreeMap<LegId, BTreeSet<LegId>>,
     pub(crate) registrar: Registrar,
     pub(crate) invites: Rate,
     pub(crate) registers: Rate,
@@ -64,6 +69,7 @@ impl CallControl {
             core: Core::new(settings, sip, prng),
             legs: BTreeMap::new(),
             calls: BTreeMap::new(),
+            second_calls: BTreeMap::new(),
             registrar,
         }
     }
@@ -318,6 +324,9 @@ impl CallControl {
         if let Kind::Caller(Some(trunk)) = leg.kind {
             *self.calls.entry(trunk).or_default() += 1;
         }
+        if leg.kind == Kind::FromPhone {
+            self.second_calls.entry(leg.id).or_default();
+        }
         self.legs.insert(leg.id, Box::new(leg));
     }
 
@@ -390,9 +399,7 @@ impl CallControl {
     fn forget(&mut self, id: LegId) -> Option<Box<Leg>> {
         let mut leg = self.legs.remove(&id)?;
         self.core.release(&mut leg);
-        if leg.kind == Kind::FromPhone {
-            self.ask_after(id);
-        }
+        self.ask_after(id);
         if let Kind::Caller(Some(trunk)) = leg.kind
             && let Some(calls) = self.calls.get_mut(&trunk)
         {

@@ -82,7 +82,12 @@ impl EmergencyDirectory {
             configuration,
             numbers: machine.queue().emergency_numbers(),
             plans: plans_in_use(machine),
-            of_center: short_numbers(machine),
+            // Reading them walks through all numbers, which the steps of an emergency call must not.
+            of_center: if configuration == self.configuration {
+                self.of_center.clone()
+            } else {
+                short_numbers(machine)
+            },
             awaiting_return: machine.awaiting_return().cloned().collect(),
             own_trunk,
             running,

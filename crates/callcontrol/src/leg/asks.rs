@@ -12,7 +12,7 @@ use tandem_cluster::{
 use tandem_routing::name::CallerNumber;
 use tandem_sip::message::StatusCode;
 
-use super::{Kind, Leg, Stage, TimerKind, facts::Fact, refer::Referral};
+use super::{Leg, Stage, TimerKind, facts::Fact, refer::Referral};
 use crate::{
     CallControl,
     core::Core,
@@ -54,23 +54,28 @@ impl CallControl {
     pub(crate) fn put_behind_ended_call(&mut self, id: LegId) {
         let contact_of = |leg: &Leg| leg.view.as_ref().map(|view| view.leg.contact);
         let Some(contact) = self.legs.get(&id).and_then(|leg| contact_of(leg)) else { return };
-        let ended = self.legs.values().find(|leg| {
-            leg.kind == Kind::FromPhone
-                && matches!(leg.stage, Stage::Over)
-                && contact_of(leg) == Some(contact)
-        });
+        let ended = self
+            .second_calls
+            .keys()
+            .filter_map(|call| self.legs.get(call))
+            .find(|leg| matches!(leg.stage, Stage::Over) && contact_of(leg) == Some(contact));
         if let (Some(ended), Some(leg)) = (ended.map(|leg| leg.id), self.legs.get_mut(&id))
             && leg.asks.waiting.is_empty()
         {
             leg.asks.behind = Some(ended);
+            self.second_calls.entry(ended).or_default().insert(id);
         }
     }
 
-    /// Passes on the requests that have waited for a second call, which is forgotten now.
+    /// Passes on the requests that have waited for a leg which is forgotten now. Only a second call has any.
     pub(crate) fn ask_after(&mut self, ended: LegId) {
-        for leg in self.legs.values_mut().filter(|leg| leg.asks.behind == Some(ended)) {
-            leg.asks.behind = None;
-            self.core.tell(leg, Fact::Asks);
+        for id in self.second_calls.remove(&ended).unwrap_or_default() {
+            if let Some(leg) = self.legs.get_mut(&id)
+                && leg.asks.behind == Some(ended)
+            {
+                leg.asks.behind = None;
+                self.core.tell(leg, Fact::Asks);
+            }
         }
     }
 }
