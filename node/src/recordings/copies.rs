@@ -77,10 +77,8 @@ fn may_be_declined(machine: &Machine, made: &Made) -> bool {
     let oversight = machine.monitorings().get(&made.about.contact);
     let has_listened = made.scenes.len() == SCENES_MAX
         || matches!(made.scenes.last(), Some((_, Scene::Queue(_) | Scene::Flow)));
-    let queues = machine.queue().queues().iter().filter(|row| row.tenant == made.about.tenant);
-    let mut rules = queues.filter_map(|row| machine.queue().recording_rules(row));
     oversight.is_some_and(|row| row.consent == Consent::Declined)
-        || has_listened && rules.any(|rules| rules.decline_key.is_some())
+        || has_listened && machine.queue().has_decline_key(made.about.tenant)
 }
 
 impl Store {
