@@ -28,6 +28,7 @@ use crate::snapshot::build::{BuildParts, SnapshotState};
 use crate::snapshot::shelf::Shelf;
 use crate::snapshot::{SnapshotFile, SnapshotReceiver};
 use crate::types::LogId;
+use crate::written::WrittenKeys;
 
 /// In which order of their keys rows are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,6 +53,7 @@ pub(crate) struct HandleParts<M> {
     pub(crate) closing: Arc<AtomicBool>,
     pub(crate) thread: Mutex<Option<JoinHandle<()>>>,
     pub(crate) engine_memory: EngineMemory,
+    pub(crate) written: Arc<WrittenKeys>,
 }
 
 /// The node's handle to its store. Cheap to clone.
@@ -151,6 +153,23 @@ impl<M: Machine> StoreHandle<M> {
     pub async fn settle_history(&self) -> Result<(), StoreError> {
         self.parts.live.until_queued(&self.parts.halt).await?;
         self.parts.queue.call(0, |done| Op::HistoryFence { done }).await
+    }
+
+    /// The keys of the history rows that were written since the last call, by entries and by imports alike. Those rows can
+    /// be read when it returns. It is for one reader.
+    ///
+    /// `None` means that any row may have been written: at the first call, and when there were more than
+    /// [`crate::limits::HISTORY_KEYS_NOTED`].
+    ///
+    /// # Errors
+    /// As for [`Self::settle`].
+    pub async fn history_written(&self) -> Result<Option<Vec<Vec<u8>>>, StoreError> {
+        let keys = self.parts.written.take();
+        // The writer notes a key before the row is in the database.
+        if keys.as_ref().is_none_or(|keys| !keys.is_empty()) {
+            self.settle_history().await?;
+        }
+        Ok(keys)
     }
 
     /// Up to `rows_max` (at most [`HISTORY_PAGE_ROWS`]) history rows behind the key `after`, in key

@@ -56,6 +56,7 @@ mod stopped;
 mod store;
 mod types;
 mod writer;
+mod written;
 
 pub use counters::Counters;
 pub use error::{

@@ -80,6 +80,8 @@ pub const HELD_MS: u64 = 100;
 pub const HISTORY_PAGE_ROWS: usize = 10_000;
 /// Bytes of one page of a range of the history; its last row may go beyond.
 pub const HISTORY_PAGE_BYTES: usize = 1024 * 1024;
+/// Keys of written history rows that wait for [`crate::StoreHandle::history_written`]. With more, all are forgotten.
+pub const HISTORY_KEYS_NOTED: usize = 100_000;
 
 /// For how long the building of a snapshot keeps a processor busy at a stretch, in microseconds,
 pub const BUILD_WORK_US: u64 = 2_000;

@@ -38,6 +38,7 @@ use crate::snapshot::shelf::Shelf;
 use crate::state_machine::StateMachine;
 use crate::types::StoredMembership;
 use crate::writer::{Writer, WriterParts};
+use crate::written::WrittenKeys;
 
 /// The first generation of rows.
 pub(crate) const FIRST_GENERATION: u32 = 1;
@@ -288,6 +289,7 @@ fn open_existing<M: Machine>(
         halt: Arc::new(Halt::new(Arc::clone(&options.on_fatal), Arc::clone(&room))),
         hooks,
         engine_warnings,
+        written: Arc::default(),
     };
     let (queue, receiver) = Queue::new(room, Arc::clone(&shared.halt));
     let closing = Arc::new(AtomicBool::new(false));
@@ -326,6 +328,7 @@ fn open_existing<M: Machine>(
         report,
         closing,
         thread: Mutex::new(Some(thread)),
+        written: Arc::clone(&shared.written),
         engine_memory: options.engine_memory(),
     });
     let log = LogStore { access: shared.log_access(), queue: queue.clone() };
@@ -343,6 +346,7 @@ struct Shared {
     halt: Arc<Halt>,
     hooks: Hooks,
     engine_warnings: EngineWarnings,
+    written: Arc<WrittenKeys>,
 }
 
 impl Shared {
@@ -356,6 +360,7 @@ impl Shared {
             counters: Arc::clone(&self.counters),
             halt: Arc::clone(&self.halt),
             hooks: self.hooks.clone(),
+            written: Arc::clone(&self.written),
         }
     }
 

@@ -36,6 +36,7 @@ use crate::machine::{Row, RowChange};
 use crate::mark::Marker;
 use crate::queue::{Done, Op, Receiver, RowBatch};
 use crate::types::{Entry, IoFlushed, LogId, StoredMembership, Vote};
+use crate::written::WrittenKeys;
 
 /// What the writer shares with the rest of the store.
 #[derive(Debug)]
@@ -48,6 +49,7 @@ pub(crate) struct WriterParts {
     pub(crate) counters: Arc<CounterCells>,
     pub(crate) halt: Arc<Halt>,
     pub(crate) hooks: Hooks,
+    pub(crate) written: Arc<WrittenKeys>,
 }
 
 /// The writer's own state.
@@ -358,6 +360,9 @@ impl Writer {
         match change {
             RowChange::Put { key, value } | RowChange::Insert { key, value } => {
                 check_row(&key, &value)?;
+                if family_name == HISTORY {
+                    self.parts.written.note(&key);
+                }
                 self.batch.put_cf(family(db, family_name), place(&key), value);
             }
             RowChange::Delete { key } => {

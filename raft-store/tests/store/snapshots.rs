@@ -377,6 +377,19 @@ async fn history_moves_beside_snapshots() {
     assert!(between(&[0xff], &[0xff, 9]).expect("readable") == large[..2], "a page of 1 MiB");
 }
 
+// Goal: an imported history row is named once to whoever follows the writes, and those from before are not vouched for.
+#[tokio::test]
+async fn written_history_is_named() {
+    let root = tempfile::tempdir().expect("a directory");
+    let store = create(&root.path().join("node"));
+    let row = |key: u8| vec![(vec![key], vec![7])];
+    store.handle.history_import(row(1)).await.expect("a healthy disk");
+    assert_eq!(store.handle.history_written().await.expect("a healthy disk"), None);
+    store.handle.history_import(row(2)).await.expect("a healthy disk");
+    assert_eq!(store.handle.history_written().await.expect("a healthy disk"), Some(vec![vec![2]]));
+    assert_eq!(store.handle.history_written().await.expect("a healthy disk"), Some(Vec::new()));
+}
+
 // Goal: a backup is a checked copy of the running store, and does not start as the node that it was
 // taken from.
 #[tokio::test]
