@@ -2,6 +2,9 @@
 //!
 //! Each node has its own history, and may be down for days. So an erasure stays in the state until every member has
 //! reported that it has carried it out (`node/src/cluster/storage/erasing.rs`).
+//!
+//! A node reads only the rows that its index names. So every number by which a row is judged here must be indexed too
+//! (`node/src/cluster/storage/callers/index.rs`).
 
 use std::collections::BTreeSet;
 
@@ -82,20 +85,31 @@ impl Erasure {
     pub fn clear_events(&self, row: &mut FeedRow, theirs: &BTreeSet<ContactId>) -> bool {
         let mut is_changed = false;
         for record in &mut row.records {
-            if let What::ContactEntered { contact, caller, .. }
-            | What::ContactOverflowed { contact, caller, .. }
-            | What::ContactRequeued { contact, caller, .. }
-            | What::CallerReached { contact, caller, .. }
-            | What::CallerReturned { contact, caller, .. }
-            | What::ContactTransferred { contact, caller, .. }
-            | What::OutgoingBegun { contact, caller, .. }
-            | What::FlowEntered { contact, caller, .. } = &mut record.what
-                && (theirs.contains(contact) || self.is_about(record.tenant, caller, row.head.time))
+            if let Some((contact, caller)) = record.what.caller_mut()
+                && (theirs.contains(&contact)
+                    || self.is_about(record.tenant, caller, row.head.time))
             {
                 (*caller, is_changed) = (CallerNumber::default(), true);
             }
         }
         is_changed
+    }
+}
+
+impl What {
+    /// The number that an event has, and whose contact it is.
+    pub fn caller_mut(&mut self) -> Option<(ContactId, &mut CallerNumber)> {
+        match self {
+            Self::ContactEntered { contact, caller, .. }
+            | Self::ContactOverflowed { contact, caller, .. }
+            | Self::ContactRequeued { contact, caller, .. }
+            | Self::CallerReached { contact, caller, .. }
+            | Self::CallerReturned { contact, caller, .. }
+            | Self::ContactTransferred { contact, caller, .. }
+            | Self::OutgoingBegun { contact, caller, .. }
+            | Self::FlowEntered { contact, caller, .. } => Some((*contact, caller)),
+            _ => None,
+        }
     }
 }
 

@@ -143,13 +143,15 @@ pub(super) struct OfCallers {
     pub(super) untold: Vec<(ContactId, RecordedDay)>,
 }
 
+/// Looks at the recordings whose contacts have these ordinals.
 pub(super) fn of_callers(
     store: &Store,
+    ordinals: Vec<std::ops::Range<u64>>,
     due: &[Erasure],
     theirs: &BTreeSet<ContactId>,
 ) -> Result<OfCallers, StoreError> {
     let mut found = OfCallers::default();
-    scan_rows(store, 0..u64::MAX, Order::Rising, |contact, rows| {
+    let mut judge = |contact: ContactId, rows: Vec<Row>| {
         let entry = fold(&rows);
         let is_erased_by = |erasure: &&Erasure| {
             let before = |(key, _): &&Row| {
@@ -180,7 +182,10 @@ pub(super) fn of_callers(
             }
         }
         ControlFlow::Continue(())
-    })?;
+    };
+    for span in ordinals {
+        scan_rows(store, span, Order::Rising, &mut judge)?;
+    }
     found.rows.sort_unstable();
     Ok(found)
 }

@@ -1,21 +1,29 @@
 //! Carries out erasures in this node's history, and reports each to the log (`tandem_cluster::history::erasure`).
 
-use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    ops::{ControlFlow, Range},
+    sync::Arc,
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tandem_cluster::{
-    feed::{FeedRow, feed_key},
+    feed::FeedRow,
     history::{EndedContact, HistoryCommand, erasure::Erasure, outcome::Outcome},
-    ids::{ContactId, Ordinal, TenantId},
+    ids::{ContactId, TenantId},
     limits::ERASED_CONTACTS_TOLD_MAX,
-    machine::history_key,
     recording::{RecordedDay, RecordingCommand, Stretch},
     visits::EndedVisit,
 };
 use tandem_raft_store::{Order, Row, StoreError};
 use tandem_routing::versions::INTEGRATIONS_SINCE;
 
-use super::{GROUP, Store, catalog, history, read_aside, row_at};
+use super::{
+    GROUP, Store,
+    callers::{Callers, Source},
+    catalog, history, read_aside, row_at,
+};
 use crate::{
     cluster::consensus::Core,
     recording_folder::{Folder, Kind},
@@ -32,7 +40,11 @@ enum Erasing {
 }
 
 /// Carries out the erasures that are due here. Nothing else may delete rows meanwhile, or they would come back.
-pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreError> {
+pub(super) async fn run(
+    core: &Core,
+    recordings: &Folder,
+    callers: &mut Callers,
+) -> Result<(), StoreError> {
     // The journal may have the caller too. The merge has every node repeat the erasure.
     if core.alone.is_serving() {
         return Ok(());
@@ -57,9 +69,11 @@ pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreErr
             return Ok(());
         }
         store.settle_history().await?;
-        if erase(core, recordings, &due).await? == Erasing::IsPutOff {
+        callers.catch_up(store).await;
+        if erase(core, recordings, callers, &due).await? == Erasing::IsPutOff {
             return Ok(());
         }
+        callers.forget(store, &due).await;
     }
     for erasure in due.iter().chain(&finished) {
         if core.alone.is_serving() {
@@ -76,16 +90,19 @@ pub(super) async fn run(core: &Core, recordings: &Folder) -> Result<(), StoreErr
 }
 
 /// Contacts and visits say whose the events and notes are, so they are written last: after a crash all is found again.
-async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Erasing, StoreError> {
+async fn erase(
+    core: &Core,
+    recordings: &Folder,
+    callers: &mut Callers,
+    due: &[Erasure],
+) -> Result<Erasing, StoreError> {
     let (store, due) = (&core.store, Arc::<[Erasure]>::from(due));
-    let by_id = |key: fn(_, _) -> Vec<u8>| {
-        [0, u64::MAX].map(|at| key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(at) }))
-    };
 
     // A merge may have brought events of a contact whose record no longer says who called.
     let erased_before = Arc::new(Mutex::new(BTreeSet::new()));
     let (erasures, erased) = (Arc::clone(&due), Arc::clone(&erased_before));
-    let contacts = changed(store, by_id(history_key), move |_, value| {
+    let numbers = callers.find(store, Source::Contacts, &due, &BTreeSet::new()).await;
+    let contacts = changed(store, Source::Contacts, numbers, move |_, value| {
         let mut row = EndedContact::read(value)?;
         if row.record.as_ref().is_some_and(|record| record.is_erased) {
             erased.lock().insert(row.contact.id);
@@ -97,7 +114,8 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
     let mut theirs: BTreeSet<_> = found.iter().map(|(_, id)| *id).collect();
 
     let (erasures, known) = (Arc::clone(&due), theirs.clone());
-    let visits = changed(store, by_id(EndedVisit::key), move |_, value| {
+    let numbers = callers.find(store, Source::Visits, &due, &theirs).await;
+    let visits = changed(store, Source::Visits, numbers, move |_, value| {
         let mut row = EndedVisit::read(value)?;
         erasures
             .iter()
@@ -108,8 +126,10 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
     theirs.extend(visitors.iter().map(|(_, id)| *id));
     found.extend(visitors);
     let (erasures, known) = (Arc::clone(&due), theirs.clone());
+    let numbers = callers.find(store, Source::Catalog, &due, &theirs).await;
     let recorded =
-        read_aside(store, move |store| catalog::of_callers(store, &erasures, &known)).await?;
+        read_aside(store, move |store| catalog::of_callers(store, numbers, &erasures, &known))
+            .await?;
     if !tell_the_log(core, recorded.untold).await {
         return Ok(Erasing::IsPutOff);
     }
@@ -131,13 +151,12 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
     }
 
     let known = &theirs | &*erased_before.lock();
-    let events =
-        changed(store, [feed_key(GROUP, 0, 0), feed_key(GROUP, u64::MAX, 0)], move |key, value| {
-            let mut row = FeedRow::read(GROUP, key, value)?;
-            let cleared =
-                due.iter().filter(|erasure| erasure.clear_events(&mut row, &known)).count();
-            (cleared > 0).then(|| ((), row.stored())).filter(|(_, stored)| stored != value)
-        });
+    let numbers = callers.find(store, Source::Events, &due, &known).await;
+    let events = changed(store, Source::Events, numbers, move |key, value| {
+        let mut row = FeedRow::read(GROUP, key, value)?;
+        let cleared = due.iter().filter(|erasure| erasure.clear_events(&mut row, &known)).count();
+        (cleared > 0).then(|| ((), row.stored())).filter(|(_, stored)| stored != value)
+    });
     let (_, events) = events.await?;
 
     let notes = read_aside(store, move |store| {
@@ -150,14 +169,14 @@ async fn erase(core: &Core, recordings: &Folder, due: &[Erasure]) -> Result<Eras
         Ok(rows)
     });
     for rows in [events, notes.await?, recorded.rows, visits, contacts] {
-        let (Some((first, _)), Some((last, _))) = (rows.first().cloned(), rows.last().cloned())
-        else {
-            continue;
-        };
         for some in rows.chunks(ROWS_READ) {
             store.history_import(some.to_vec()).await?;
         }
-        read_aside(store, move |store| store.history_compact(&first, &last)).await?;
+        // Row by row, because the files between a caller's first and last row may be the whole history.
+        read_aside(store, move |store| {
+            rows.iter().try_for_each(|(key, _)| store.history_compact(key, key))
+        })
+        .await?;
     }
     Ok(Erasing::IsDone)
 }
@@ -201,16 +220,22 @@ async fn tell_of_contacts(core: &Core, contacts: &[(TenantId, ContactId)]) -> bo
     true
 }
 
-/// The rows between two keys that `change` changes, with their new values, and what else it says of them.
+/// The rows with these numbers that `change` changes, with their new values, and what else it says of them.
 async fn changed<T: Ord + Send + 'static>(
     store: &Store,
-    [mut from, to]: [Vec<u8>; 2],
+    source: Source,
+    numbers: Vec<Range<u64>>,
     change: impl Fn(&[u8], &[u8]) -> Option<(T, Vec<u8>)> + Send + 'static,
 ) -> Result<(BTreeSet<T>, Vec<Row>), StoreError> {
     read_aside(store, move |store| {
         let (mut said, mut rows) = (BTreeSet::new(), Vec::new());
+        let mut unread: Vec<_> = numbers
+            .iter()
+            .rev()
+            .map(|span| (source.key(span.start), source.key(span.end)))
+            .collect();
         // Many short readings, so that the store can close between them.
-        loop {
+        while let Some((from, to)) = unread.pop() {
             let (mut left, mut next) = (ROWS_READ, None);
             store.history_scan((&from, &to), Order::Rising, |key, value| {
                 if left == 0 {
@@ -224,11 +249,9 @@ async fn changed<T: Ord + Send + 'static>(
                 }
                 ControlFlow::Continue(())
             })?;
-            match next {
-                Some(next) => from = next,
-                None => return Ok((said, rows)),
-            }
+            unread.extend(next.map(|next| (next, to)));
         }
+        Ok((said, rows))
     })
     .await
 }

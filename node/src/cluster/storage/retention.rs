@@ -17,7 +17,7 @@ use tandem_cluster::{
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
-use super::{GROUP, erasing, figures};
+use super::{GROUP, callers::Callers, erasing, figures};
 use crate::{
     cluster::{consensus::Core, replica::Replica},
     node_config::Config,
@@ -89,6 +89,7 @@ impl Sweep {
 pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) {
     let kept_for = Millis(config.node.history_days * figures::DAY_MS);
     let recordings = Folder::of(&config.node);
+    let mut callers = Callers::new(config.node.data_dir.clone());
     let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
     let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
     let [mut contact, mut outcome, mut visit] =
@@ -96,7 +97,10 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
             .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
     loop {
         let done = tokio::select! {
-            _ = looks.tick() => erasing::run(&core, &recordings).await.and(figures.run(store).await),
+            _ = looks.tick() => {
+                callers.keep_up(store).await;
+                erasing::run(&core, &recordings, &mut callers).await.and(figures.run(store).await)
+            }
             _ = checks.tick() => async {
                 drop_events(store, kept_for).await?;
                 drop_audit(store).await?;
