@@ -2,7 +2,7 @@
 //! the call. Nothing here can delay a call, and only the last step needs a majority.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{self, Write},
     path::{Path, PathBuf},
@@ -13,7 +13,7 @@ use std::{
 use parking_lot::Mutex;
 use tandem_cluster::outgoing::{
     CallResult, OutgoingCommand,
-    emergency::{EmergencyCall, Progress},
+    emergency::{EmergencyCall, EmergencyKind, Progress},
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{name::Name, time::Millis};
@@ -28,9 +28,55 @@ use crate::{
 /// The journal's folder in the data directory. It has one file for each call.
 const JOURNAL: &str = "emergency-calls";
 const REPORT_WITHIN: Duration = Duration::from_secs(2);
+/// Emergency calls of one phone that wait at one node for its journal or for the log.
+/// At the limit: further ones are made and announced, but not listed.
+const UNLISTED_PER_PHONE_MAX: usize = 100;
 
-/// Call control's way here. Each call sends three messages at most.
+/// Call control's way here. Each call sends three messages at most, and their reader waits for nothing else.
 pub(crate) type Reports = mpsc::UnboundedSender<EmergencyCall>;
+
+/// Bounds the reports that wait for a slow disk or for a majority, so that one phone cannot fill memory and journal.
+#[derive(Default)]
+struct Backlog {
+    /// The ids of the calls that wait, by [`Self::source`]. No empty sets are kept.
+    waiting: BTreeMap<(Name, bool), BTreeSet<u64>>,
+    /// The calls that found no room and have not ended yet.
+    left_out: BTreeSet<u64>,
+}
+
+impl Backlog {
+    /// Return calls count apart, because anybody can make them, and they must not keep the phone's own out of the list.
+    fn source(call: &EmergencyCall) -> (Name, bool) {
+        (call.origin.phone.clone(), call.kind == EmergencyKind::Return)
+    }
+
+    /// A call is taken or left out as a whole, so that none stays in the list as ringing.
+    fn admits(&mut self, call: &EmergencyCall) -> bool {
+        if self.left_out.contains(&call.id) {
+            if matches!(call.progress, Progress::Ended { .. }) {
+                self.left_out.remove(&call.id);
+            }
+            return false;
+        }
+        let waiting = self.waiting.entry(Self::source(call)).or_default();
+        let is_new = call.progress == Progress::Dialled && !waiting.contains(&call.id);
+        if is_new && waiting.len() >= UNLISTED_PER_PHONE_MAX {
+            self.left_out.insert(call.id);
+            return false;
+        }
+        waiting.insert(call.id);
+        true
+    }
+
+    fn note_told(&mut self, call: &EmergencyCall) {
+        let source = Self::source(call);
+        let Some(waiting) = self.waiting.get_mut(&source) else { return };
+        waiting.remove(&call.id);
+        if waiting.is_empty() {
+            self.waiting.remove(&source);
+        }
+    }
+}
 
 pub(crate) fn shown(call: &EmergencyCall) -> api::EmergencyCall {
     let (state, talked) = match call.progress {
@@ -63,9 +109,13 @@ pub(crate) async fn keep(gate: Arc<Gate>, mut reports: mpsc::UnboundedReceiver<E
     let (untold, news) = (Mutex::new(left), Notify::new());
     // A slow disk must not delay the notice of the next call.
     let (announced, mut unwritten) = mpsc::unbounded_channel();
+    let backlog = Mutex::new(Backlog::default());
     let notify = async {
         while let Some(call) = reports.recv().await {
             announce(&gate, &core, &call);
+            if !backlog.lock().admits(&call) {
+                continue;
+            }
             if announced.send(call).is_err() {
                 break;
             }
@@ -92,6 +142,7 @@ pub(crate) async fn keep(gate: Arc<Gate>, mut reports: mpsc::UnboundedReceiver<E
                     break;
                 }
                 untold.lock().retain(|_, known| *known != call);
+                backlog.lock().note_told(&call);
                 if matches!(call.progress, Progress::Ended { .. }) {
                     on_disk(&folder, move |folder| fs::remove_file(file_of(folder, &call))).await;
                 }
@@ -184,4 +235,49 @@ fn read_journal(folder: &Path) -> io::Result<BTreeMap<u64, EmergencyCall>> {
         }
     }
     Ok(calls)
+}
+
+#[cfg(test)]
+mod tests {
+    use tandem_cluster::outgoing::emergency::EmergencyOrigin;
+
+    use super::*;
+
+    fn call(phone: &str, id: usize, progress: Progress) -> EmergencyCall {
+        let origin = EmergencyOrigin {
+            phone: phone.parse().unwrap(),
+            agent: None,
+            site: String::new(),
+            address: String::new(),
+            shown_number: String::new(),
+            return_to: None,
+        };
+        EmergencyCall {
+            began: <_>::default(),
+            id: id as u64,
+            node: <_>::default(),
+            tenant: <_>::default(),
+            kind: EmergencyKind::Emergency,
+            origin,
+            dialled: "112".to_owned(),
+            trunk: None,
+            progress,
+        }
+    }
+
+    // Goal: one phone's flood leaves room for other phones, a call that was taken is followed to its end, and room returns
+    // when the log has taken a call.
+    #[test]
+    fn a_phones_backlog_is_bounded() {
+        let ended = Progress::Ended { result: CallResult::Cancelled, talked: Millis(0) };
+        let mut backlog = Backlog::default();
+        for progress in [Progress::Dialled, ended] {
+            let taken = (0..1_000).filter(|id| backlog.admits(&call("amy", *id, progress))).count();
+            assert_eq!(taken, UNLISTED_PER_PHONE_MAX, "{progress:?}");
+        }
+        assert!(backlog.left_out.is_empty());
+        assert!(backlog.admits(&call("bob", 1_000, Progress::Dialled)));
+        backlog.note_told(&call("amy", 0, ended));
+        assert!(backlog.admits(&call("amy", 1_001, Progress::Dialled)));
+    }
 }
