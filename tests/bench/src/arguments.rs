@@ -12,6 +12,7 @@ pub const ROUTING: Parts = &[
     ("peer", "the same task by an SQL scan at every tick"),
     ("decisions", "the slowest single decisions, and steps of entries"),
     ("growth", "the cost of a pair from 1,000 to 1,000,000 waiting contacts; draws the picture"),
+    ("tables", "a call, an outgoing call and a REGISTER beside tables at 90 % of their limits"),
     ("memory", "bytes of a waiting contact and of an agent"),
 ];
 

@@ -116,6 +116,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-phone",
             "tandem-plot",
             "tandem-cluster",
+            "tandem-flow",
             "tandem-common",
             "tandem-rtp",
             "tandem-lab",

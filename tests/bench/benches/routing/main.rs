@@ -11,6 +11,7 @@ mod growth;
 mod pairs;
 mod peer;
 mod regime;
+mod tables;
 
 use std::process::ExitCode;
 
@@ -34,12 +35,13 @@ fn main() -> ExitCode {
             return ExitCode::from(2);
         }
     };
-    let parts: [Part; 5] = [
+    let parts: [Part; 6] = [
         ("pairs", pairs::run),
         ("choice", choice::run),
         ("peer", peer::run),
         ("decisions", decisions::run),
         ("growth", growth::run),
+        ("tables", tables::run),
     ];
     let wanted: Vec<Part> = parts.into_iter().filter(|(name, _)| arguments.wants(name)).collect();
     if wanted.is_empty() {
