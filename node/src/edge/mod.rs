@@ -16,6 +16,7 @@ mod driver;
 mod lease;
 mod meter;
 mod notes;
+mod patience;
 mod peer_certificates;
 mod relays;
 mod repeated;

@@ -26,7 +26,7 @@ use tokio::{
 use tonic::{Code, Status, transport::Channel};
 
 use super::{
-    Inbox, convert,
+    Inbox, convert, patience,
     uploads::{self, Held, Job, Upload},
 };
 use crate::{
@@ -139,6 +139,7 @@ impl Relays {
             node: self.node,
             process: self.process,
             relay: id.clone(),
+            is_own: its_node == Some(self.node),
             channel,
             changes: Exchange::default(),
             sounds,
@@ -160,6 +161,8 @@ struct Shared {
     node: NodeId,
     process: u64,
     relay: Name,
+    /// Whether this is the relay on this node's host.
+    is_own: bool,
     channel: Channel,
     changes: Exchange<wire::ChangeRequest, wire::ChangeReply>,
     /// A connection of its own, so that a long upload delays no request.
@@ -200,17 +203,29 @@ impl Shared {
             }
             Ok(reply)
         };
+        let sessions = match &change {
+            Change::Put(put) => put.sessions.len(),
+            Change::Remove(remove) => remove.sessions.len(),
+        };
         let request = wire::ChangeRequest { number: 0, change: Some(change) };
-        self.within(self.changes.ask(request, open, once)).await
+        self.within(sessions, self.changes.ask(request, open, once)).await
     }
 
-    async fn within<T>(&self, call: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    /// Another host's relay is given up by the clock, because its calls are silent until they move here.
+    async fn within<T>(
+        &self,
+        sessions: usize,
+        call: impl Future<Output = Result<T, Status>>,
+    ) -> Result<T, Status> {
         let is_first = self.incarnation.lock().is_none();
         let limit = if is_first { self.first_call_within } else { CALL_WITHIN };
-        match tokio::time::timeout(limit, call).await {
-            Ok(reply) => reply,
-            Err(_) => Err(Status::deadline_exceeded("the relay did not answer in time")),
-        }
+        let call = std::pin::pin!(call);
+        let reply = if self.is_own {
+            patience::wait(patience::for_sessions(limit, sessions), call).await
+        } else {
+            tokio::time::timeout(limit, call).await.ok()
+        };
+        reply.unwrap_or_else(|| Err(Status::deadline_exceeded("the relay did not answer in time")))
     }
 
     /// Notes which process answered; a new one has none of our sessions.
@@ -501,7 +516,10 @@ async fn listen(shared: Shared) {
     let mut outage = Outage::default();
     loop {
         let request = wire::EventsRequest { node: shared.node.0, process: shared.process };
-        match shared.within(shared.client().events(request)).await.map(tonic::Response::into_inner)
+        match shared
+            .within(0, shared.client().events(request))
+            .await
+            .map(tonic::Response::into_inner)
         {
             Ok(mut events) => {
                 outage.ends();
