@@ -95,7 +95,10 @@ enum Stop {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum LinkFull {
     /// As many flows as configured.
-    #[error("the link to relay {relay} carries all {max} flows of [relay] link_flows_max")]
+    #[error(
+        "the link to relay {relay} is full with {max} calls; raise [relay] link_flows_max on both hosts, and \
+         restart their relays one at a time"
+    )]
     Flows {
         /// To whom.
         relay: RelayId,

@@ -67,7 +67,9 @@ pub enum PutRefused {
     #[error("no pair of [relay] media_ports is free; widen the range")]
     NoPortFree,
     /// As many sessions as configured.
-    #[error("all {max} sessions of [relay] sessions_max are in use; use another relay")]
+    #[error(
+        "all {max} sessions of [relay] sessions_max are in use; raise it and restart the relay, or add a host"
+    )]
     Full {
         /// The limit.
         max: usize,

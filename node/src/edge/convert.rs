@@ -243,9 +243,9 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
         PutOutcome::Invalid if result.is_encrypted => MediaReply::IsEncrypted,
         PutOutcome::RefusedEpoch => MediaReply::Fenced,
         PutOutcome::StaleRevision => MediaReply::Stale,
+        // The relay's own words name the setting.
+        PutOutcome::NoPortFree | PutOutcome::Full => MediaReply::Refused(result.detail),
         PutOutcome::PortTaken
-        | PutOutcome::NoPortFree
-        | PutOutcome::Full
         | PutOutcome::Invalid
         | PutOutcome::Retiring
         | PutOutcome::MissingSounds

@@ -248,6 +248,7 @@ impl Driver {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
             self.meter.input(&input);
+            self.notes.expect_from(&input);
             let moves_carriers = matches!(input, Input::Trunks(_) | Input::Resolved { .. });
             self.control.handle(self.now(), input);
             if moves_carriers {

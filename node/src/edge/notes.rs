@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Instant};
 
-use tandem_callcontrol::io::{Note, Screening};
+use tandem_callcontrol::io::{Input, MediaReply, Note, Screening};
 use tandem_cluster::{calls::leg::Endpoint, ids::LegId};
 use tandem_common::journal;
 use tandem_routing::name::Name;
@@ -16,14 +16,60 @@ pub(super) struct Notes {
     core: Arc<Core>,
     had_a_lease: bool,
     repeated: Repeated,
+    occasion: Occasion,
+}
+
+/// What the input that call control is handling says about the notes that follow from it.
+#[derive(Debug, Default, PartialEq, Eq)]
+enum Occasion {
+    #[default]
+    Other,
+    /// A relay's process has ended, and no new one has answered.
+    RelayEnded,
+    /// A relay has refused a session for this reason, which call control notes as unexpected.
+    RelayRefused(String),
+}
+
+impl Occasion {
+    fn of(input: &Input) -> Self {
+        match input {
+            Input::RelayRestarted { incarnation: None, .. } => Self::RelayEnded,
+            Input::Media { reply: MediaReply::Refused(why), .. } => Self::RelayRefused(why.clone()),
+            _ => Self::Other,
+        }
+    }
 }
 
 impl Notes {
     pub(super) fn new(core: Arc<Core>) -> Self {
-        Self { core, had_a_lease: false, repeated: Repeated::default() }
+        Self { core, had_a_lease: false, repeated: Repeated::default(), occasion: Occasion::Other }
+    }
+
+    /// To be called before call control handles an input.
+    pub(super) fn expect_from(&mut self, input: &Input) {
+        self.occasion = Occasion::of(input);
     }
 
     pub(super) fn log(&mut self, note: &Note) {
+        match (note, &self.occasion) {
+            (Note::SessionsLost { relay, legs }, Occasion::RelayEnded) => {
+                tracing::warn!(%relay, legs, "a relay has ended, and its node is not up: its calls are moved");
+                return;
+            }
+            (Note::Unexpected { .. }, Occasion::RelayRefused(why)) => {
+                if let Some(repeated) = self.repeated.is_due(Instant::now(), why.clone()) {
+                    tracing::warn!(
+                        why = why.as_str(),
+                        repeated,
+                        "a relay refuses the audio of a call, which stays silent or is turned away"
+                    );
+                }
+                // A further note of this input is about something else.
+                self.occasion = Occasion::Other;
+                return;
+            }
+            _ => {}
+        }
         match note {
             Note::Released => self.core.intake.open(),
             Note::Held => self.core.intake.close(),
@@ -212,5 +258,21 @@ fn log(note: &Note) {
         Note::Unexpected { what } => {
             tracing::warn!(what, "call control met an unexpected condition and continues")
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a relay that stays dead is told apart from one that has started again.
+    #[test]
+    fn a_dead_relay_has_not_restarted() {
+        let lost = |incarnation: Option<&str>| {
+            let relay: Name = "lon-1".parse().expect("a name");
+            Occasion::of(&Input::RelayRestarted { relay, incarnation: incarnation.map(Arc::from) })
+        };
+        assert_eq!(lost(None), Occasion::RelayEnded);
+        assert_eq!(lost(Some("00ff")), Occasion::Other);
     }
 }

@@ -254,6 +254,10 @@ impl Shared {
     }
 
     async fn reply(&self, ticket: Ticket, reply: MediaReply) {
+        let reply = match reply {
+            MediaReply::Refused(why) => MediaReply::Refused(format!("relay {}: {why}", self.relay)),
+            other => other,
+        };
         self.tell(Input::Media { ticket, reply }).await;
     }
 }
