@@ -2,13 +2,19 @@
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 use serde::Serialize;
-use tandem_node::rpc::agents_client::AgentsClient;
+use tandem_node::{api::BATCH_MAX, rpc::agents_client::AgentsClient};
 use tandem_proto::api::v1::{
-    Agent, AgentStateReply, ExtendWrapUpRequest, LogInRequest, LogOutRequest, ReleaseRequest,
-    SetNotReadyRequest, SetReadyRequest, preview_change_request::Change,
+    Agent, AgentStateReply, BatchReply, BatchResult, ExtendWrapUpRequest, LogInRequest,
+    LogOutRequest, ReleaseRequest, SetAgentStatesRequest, SetNotReadyRequest, SetReadyRequest,
+    preview_change_request::Change,
 };
+use tonic::{Code, Response, Status};
 
-use super::{CliError, Consistency, Form, agent, connect::Session, output, warnings};
+use super::{
+    CliError, Consistency, Form, agent,
+    connect::{ApiChannel, Session},
+    output, warnings,
+};
 
 /// The agents whom a command is for.
 #[derive(Debug, Args)]
@@ -75,16 +81,9 @@ impl Who {
             (Some(reason), _) => agent.reason == *reason && wish.changes(agent),
             (None, _) => wish.changes(agent),
         };
-        let mut changed = Changed::default();
-        for Agent { name, .. } in chosen.into_iter().filter(is_meant) {
-            let key = format!("{}-{}", session.key(), changed.agents.len());
-            let reply = wish.ask(session, name.clone(), key).await.inspect_err(|_| {
-                let count = changed.agents.len();
-                eprintln!("{count} agents were changed before {name}; the same command goes on with the rest");
-            })?;
-            changed.after_contact.extend(reply.after_contact.then(|| name.clone()));
-            changed.agents.push(name);
-        }
+        let names: Vec<String> =
+            chosen.into_iter().filter(is_meant).map(|agent| agent.name).collect();
+        let changed = change_many(session, &names, wish).await?;
         output::print(form, &changed, |changed| {
             match (changed.agents.len(), changed.after_contact.len()) {
                 (0, _) => "nothing to do: this changes none of those agents".to_owned(),
@@ -101,6 +100,53 @@ impl Who {
     fn has_place_of(&self, agent: &Agent) -> bool {
         self.site.as_ref().is_none_or(|site| agent.site == *site)
             && self.queue.as_ref().is_none_or(|queue| agent.queues.contains(queue))
+    }
+}
+
+/// A refusal for one agent does not hold up the others, and fails the command at its end.
+async fn change_many(
+    session: &Session,
+    names: &[String],
+    wish: &Wish,
+) -> Result<Changed, CliError> {
+    let (mut changed, mut refusals) = (Changed::default(), Vec::new());
+    for (part, batch) in names.chunks(BATCH_MAX).enumerate() {
+        let results = wish.ask_all(&session.for_part(part), batch).await.inspect_err(|_| {
+            let count = changed.agents.len();
+            output::say(&format!(
+                "at least {count} agents were changed; the same command goes on with the rest"
+            ));
+        })?;
+        for (name, result) in batch.iter().zip(results) {
+            if !result.refusal.is_empty() {
+                refusals.push(format!("{name}: {}", result.refusal));
+                continue;
+            }
+            if result.after_contact {
+                changed.after_contact.push(name.clone());
+            }
+            changed.agents.push(name.clone());
+        }
+    }
+    match refusals.first() {
+        None => Ok(changed),
+        Some(first) => Err(CliError::Refused(format!(
+            "{} of {} agents were changed, and the others were refused, the first being {first}",
+            changed.agents.len(),
+            names.len()
+        ))),
+    }
+}
+
+/// `None` from a node of an earlier release.
+async fn set_states_if_known(
+    client: &mut AgentsClient<ApiChannel>,
+    request: SetAgentStatesRequest,
+) -> Result<Response<Option<BatchReply>>, Status> {
+    match client.set_states(request).await {
+        Ok(reply) => Ok(reply.map(Some)),
+        Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(None)),
+        Err(status) => Err(status),
     }
 }
 
@@ -145,6 +191,44 @@ impl Wish {
             }
             Self::LogOut | Self::Extend { .. } | Self::Release(_) => is_logged_in,
         }
+    }
+
+    /// The change and the reason, as a batch names them; `None` for what is done to one agent at a time.
+    fn in_a_batch(&self) -> Option<(&'static str, &str)> {
+        match self {
+            Self::LogIn(None) => Some(("login", "")),
+            Self::LogIn(Some(reason)) => Some(("login-not-ready", reason.as_str())),
+            Self::LogOut => Some(("logout", "")),
+            Self::Ready => Some(("ready", "")),
+            Self::NotReady(reason) => Some(("not-ready", reason.as_str())),
+            Self::Extend { .. } | Self::Release(_) => None,
+        }
+    }
+
+    /// Asks in one call, or agent by agent if the node does not know batches.
+    async fn ask_all(
+        &self,
+        session: &Session,
+        names: &[String],
+    ) -> Result<Vec<BatchResult>, CliError> {
+        if let Some((change, reason)) = self.in_a_batch() {
+            let request = SetAgentStatesRequest {
+                names: names.to_vec(),
+                change: change.to_owned(),
+                reason: reason.to_owned(),
+                tenant: session.tenant(),
+            };
+            if let Some(reply) = session.change(&request, set_states_if_known).await? {
+                return Ok(reply.results);
+            }
+        }
+        let mut results = Vec::with_capacity(names.len());
+        for (at, name) in names.iter().enumerate() {
+            let reply = self.ask(session, name.clone(), session.for_part(at).key()).await?;
+            results
+                .push(BatchResult { refusal: String::new(), after_contact: reply.after_contact });
+        }
+        Ok(results)
     }
 
     async fn ask(

@@ -5,6 +5,7 @@
 //! the services of one subject. All of them use `read`, `change`, `paging` and `tenancy`.
 
 pub(crate) mod access;
+mod batch;
 mod center;
 mod change;
 pub mod cluster;
@@ -29,6 +30,7 @@ mod tenancy;
 mod tests;
 pub(crate) mod webhooks;
 
+pub use batch::BATCH_MAX;
 pub use center::callers::entry;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 

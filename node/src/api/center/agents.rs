@@ -22,7 +22,7 @@ use tonic::{Request, Response, Status};
 
 use crate::{
     api::{
-        Api,
+        Api, batch,
         center::queues::put,
         name, name_if_any,
         paging::{Found, Gathering, Look, Page, Seen},
@@ -183,6 +183,20 @@ impl Agents for Api {
         self.set_readiness(tenant, &asked.name, to, asked.idempotency_key).await
     }
 
+    async fn set_states(
+        &self,
+        request: Request<api::SetAgentStatesRequest>,
+    ) -> Result<Response<api::BatchReply>, Status> {
+        let asked = request.into_inner();
+        batch::check_size("names", asked.names.len())?;
+        let tenant = self.tenant(&asked.tenant).await?;
+        let mut commands = Vec::with_capacity(asked.names.len());
+        for agent in &asked.names {
+            commands.push(Command::Queue(state_command(tenant, name("names", agent)?, &asked)?));
+        }
+        self.propose_batch(commands).await.map(Response::new)
+    }
+
     async fn extend_wrap_up(
         &self,
         request: Request<ExtendWrapUpRequest>,
@@ -225,6 +239,25 @@ pub(crate) fn put_command(
         rules,
     };
     settings::put_command(tenant, &asked.values(), &asked.settings, plain)
+}
+
+/// What changes the state of one agent of a batch.
+fn state_command(
+    tenant: TenantId,
+    agent: Name,
+    asked: &api::SetAgentStatesRequest,
+) -> Result<QueueCommand, Status> {
+    let not_ready = Readiness::NotReady(reason(&asked.reason)?);
+    match asked.change.as_str() {
+        "login" => Ok(QueueCommand::LogIn { tenant, agent, as_state: Readiness::Ready }),
+        "login-not-ready" => Ok(QueueCommand::LogIn { tenant, agent, as_state: not_ready }),
+        "logout" => Ok(QueueCommand::LogOut { tenant, agent }),
+        "ready" => Ok(QueueCommand::SetReadiness { tenant, agent, to: Readiness::Ready }),
+        "not-ready" => Ok(QueueCommand::SetReadiness { tenant, agent, to: not_ready }),
+        _ => Err(Status::invalid_argument(
+            "change must be login, login-not-ready, logout, ready or not-ready",
+        )),
+    }
 }
 
 impl Api {
