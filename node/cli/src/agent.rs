@@ -15,6 +15,7 @@ use super::{
     connect::{Session, block_on},
     options::{Put, Set},
     output::{self, duration, or_dash},
+    passwords::{self, Holders},
     settings::{self, done, tell_removed},
     warnings,
 };
@@ -94,6 +95,11 @@ enum Command {
         #[arg(long)]
         file: PathBuf,
     },
+    /// Set the passwords of many agents' phones from a CSV file, or generate them into one.
+    #[command(
+        after_help = "Examples:\n  tandem agent passwords --generate passwords.csv   (for all agents who have none)\n  tandem agent passwords --generate lon.csv --site lon --replace\n  tandem agent passwords --file passwords.csv\n\nA file, in which other columns are skipped:\n  name,password\n  amy,k7mq2xw9hbt4c6rdz3fa"
+    )]
+    Passwords(passwords::Arguments),
     /// Set the PIN with which an agent signs in at a shared phone. To sign in, the agent also needs
     /// a number (`tandem agent set --number`).
     #[command(after_help = "Example:\n  printf %s \"$PIN\" | tandem agent pin amy --file -")]
@@ -208,6 +214,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let request = SetPasswordRequest { name, password, idempotency_key, tenant };
                 let reply = session.change(&request, AgentsClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
+            }
+            Command::Passwords(arguments) => {
+                passwords::run(&session, form, Holders::Agents, &arguments).await
             }
             Command::Pin { name, file } => {
                 let (pin, idempotency_key) = (secret("PIN", &file)?, session.key());

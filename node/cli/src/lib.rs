@@ -39,6 +39,8 @@ mod members;
 mod offline;
 mod options;
 mod output;
+mod password_files;
+mod passwords;
 mod phone;
 mod probe;
 mod prompt;

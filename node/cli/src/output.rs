@@ -170,6 +170,16 @@ pub(super) fn private_file(path: &Path) -> std::io::Result<fs::File> {
     Ok(file)
 }
 
+/// Writes a new file that only its owner can read, and returns when it would outlast a loss of power. A file that
+/// exists is left alone.
+pub(super) fn write_new_private_file(path: &Path, content: &[u8]) -> std::io::Result<()> {
+    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(content)?;
+    file.sync_all()?;
+    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+    fs::File::open(folder.unwrap_or(Path::new(".")))?.sync_all()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

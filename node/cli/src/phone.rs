@@ -14,6 +14,7 @@ use super::{
     connect::{Session, block_on},
     options::{Put, Set},
     output::{self, or_dash},
+    passwords::{self, Holders},
     settings::{self, done},
 };
 use tandem_node::rpc::phones_client::PhonesClient;
@@ -73,6 +74,11 @@ enum Command {
         #[arg(long)]
         file: PathBuf,
     },
+    /// Set the passwords of many shared phones from a CSV file, or generate them into one.
+    #[command(
+        after_help = "Examples:\n  tandem phone passwords --generate desks.csv   (for all phones that have none)\n  tandem phone passwords --file desks.csv\n\nA file, in which other columns are skipped:\n  name,password\n  desk-12,k7mq2xw9hbt4c6rdz3fa"
+    )]
+    Passwords(passwords::Arguments),
     /// Seat an agent at a phone, replacing whoever sat there. This logs nobody in or out.
     #[command(
         after_help = "Examples:\n  tandem phone seat desk-12 amy\n  tandem phone seat desk-12 --nobody"
@@ -115,6 +121,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                 let reply = session.change(&request, PhonesClient::set_password).await?;
                 output::print(form, &reply, |_| "done".to_owned())
             }
+            Command::Passwords(arguments) => {
+                passwords::run(&session, form, Holders::SharedPhones, &arguments).await
+            }
             Command::Seat { phone, agent, .. } => {
                 let request = SeatRequest {
                     phone,
@@ -134,7 +143,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-async fn list(session: &Session, reading: Reading) -> Result<ListPhonesReply, CliError> {
+pub(super) async fn list(session: &Session, reading: Reading) -> Result<ListPhonesReply, CliError> {
     let mut request = ListPhonesRequest {
         consistency: reading.consistency.into(),
         tenant: session.tenant(),

@@ -33,6 +33,7 @@ pub(crate) mod webhooks;
 pub use batch::BATCH_MAX;
 pub use center::callers::entry;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
+pub use telephony::secrets::PASSWORD_LEN_MAX;
 
 use std::{net::IpAddr, ops::Deref, sync::Arc, time::Duration};
 

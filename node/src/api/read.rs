@@ -14,7 +14,7 @@ use tandem_routing::{
         Agent, Channel, Contact, ContactState, DeviceState, EndReason, LoginState, LogoutAfter,
         NotReadyReason, WorkState, WrittenContact, WrittenState,
     },
-    ids::{QueueId, SiteId, SkillId, TenantId},
+    ids::{PhoneId, QueueId, SiteId, SkillId, TenantId},
     rules::Urgent,
     settings::{Kind, Spelling},
     time::{ClusterTime, Millis},
@@ -194,6 +194,7 @@ impl View<'_> {
                 .filter(|channel| agent.capacity.most(*channel) > 0)
                 .map(|channel| (channel.to_string(), u32::from(agent.capacity.most(channel))))
                 .collect(),
+            has_password: Some(self.machine.credentials().contains(&PhoneId::from(agent.id))),
             beside: interruptible_by.clone(),
             interruptible_by,
             settings: wire::texts(&self.machine.queue().extras_of(

@@ -22,6 +22,7 @@ mod keys;
 mod laboratory;
 mod losses;
 mod maintenance;
+mod many_agents;
 mod members;
 mod monitoring;
 mod numbers;

@@ -76,6 +76,7 @@ fn files_are_refused(lab: &Lab) {
         "agent import huge --yes",
         "agent password agent00 --file huge",
         "agent pin agent00 --file huge",
+        "agent passwords --file huge",
         "phone password desk --file huge",
         "trunk password carrier --file huge",
         "user put ada --role viewer --password-file huge",

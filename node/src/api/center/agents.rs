@@ -28,7 +28,10 @@ use crate::{
         paging::{Found, Gathering, Look, Page, Seen},
         read::{View, work_words},
         settings,
-        telephony::secrets::{check_password, check_pin},
+        telephony::{
+            passwords::Holders,
+            secrets::{check_password, check_pin},
+        },
         tenancy::{phone_user, refused},
     },
     center_config::wire::Wire,
@@ -120,6 +123,13 @@ impl Agents for Api {
         let key = asked.idempotency_key;
         self.put_password(tenant, &user, &agent, &asked.password, key).await?;
         Ok(Response::new(SetPasswordReply {}))
+    }
+
+    async fn set_passwords(
+        &self,
+        request: Request<api::SetPasswordsRequest>,
+    ) -> Result<Response<api::BatchReply>, Status> {
+        self.put_passwords(Holders::Agents, request.into_inner()).await.map(Response::new)
     }
 
     async fn set_pin(

@@ -18,7 +18,7 @@ use crate::{
         paging::{Gathering, Look, Page, Seen},
         read::View,
         settings,
-        telephony::secrets::check_password,
+        telephony::{passwords::Holders, secrets::check_password},
         tenancy::phone_user,
     },
     rpc::phones_server::Phones,
@@ -65,6 +65,13 @@ impl Phones for Api {
         let command = Command::Phone(PhoneCommand::PutCredential { tenant, phone, realm, sealed });
         self.propose(command, asked.idempotency_key).await?;
         Ok(Response::new(api::SetPasswordReply {}))
+    }
+
+    async fn set_passwords(
+        &self,
+        request: Request<api::SetPasswordsRequest>,
+    ) -> Result<Response<api::BatchReply>, Status> {
+        self.put_passwords(Holders::SharedPhones, request.into_inner()).await.map(Response::new)
     }
 
     async fn seat(

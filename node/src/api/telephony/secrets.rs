@@ -11,7 +11,7 @@ use crate::{api::Api, entropy::random_bytes};
 
 /// A password of a phone or a trunk.
 /// At the limit: refused.
-const PASSWORD_LEN_MAX: usize = 256;
+pub const PASSWORD_LEN_MAX: usize = 256;
 const PIN_DIGITS: RangeInclusive<usize> = 4..=12;
 
 impl Api {
