@@ -16,6 +16,7 @@ const FILES: &[&str] = &[
     "tandem/cluster/v1/keeper.proto",
     "tandem/cluster/v1/peer.proto",
     "tandem/cluster/v1/raft.proto",
+    "tandem/cluster/v1/support.proto",
     "tandem/api/v1/api.proto",
 ];
 

@@ -16,7 +16,8 @@ use crate::{config::Settings, media::MediaPlane, relay::Vitals};
 use tandem_common::{
     config::TelemetryConfig,
     telemetry::{
-        CERTIFICATE_EXPIRY, Group, Health, PROCESS, Page, Port, Source, StartError, quality,
+        AUTHORITY_EXPIRY, CERTIFICATE_EXPIRY, Group, Health, PROCESS, Page, Port, Source,
+        StartError, quality,
     },
 };
 
@@ -167,6 +168,7 @@ impl Source for Probe {
         let (vitals, mut memory) = (&self.vitals, self.memory.lock());
         let counters = &vitals.counters;
         page.set(&CERTIFICATE_EXPIRY, &[], vitals.credentials.ends_s() as f64);
+        page.set(&AUTHORITY_EXPIRY, &[], vitals.credentials.authority_ends_s() as f64);
         page.flag(&READY, &[], self.ready().is_ok());
         page.number(&SESSIONS, &[], self.plane.session_count() as u64);
         page.number(&SESSIONS_MAX, &[], vitals.sessions_max.into());

@@ -1,8 +1,8 @@
 //! The certificate of `[web] listen` or `[sip] tls`, which is read again when its files change.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use rustls::{
     SignatureScheme,
     client::ResolvesClientCert,
@@ -20,11 +20,21 @@ use crate::{
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 
+/// When the certificate in use ends at each open port, as Unix time.
+static ENDS_S: Mutex<BTreeMap<Port, i64>> = Mutex::new(BTreeMap::new());
+
 /// A port that shows a certificate to strangers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Port {
     Web,
     Sip,
+}
+
+impl Port {
+    /// When the certificate that it shows ends, as Unix time; `None` if the port is not open.
+    pub(crate) fn certificate_ends_s(self) -> Option<i64> {
+        ENDS_S.lock().get(&self).copied()
+    }
 }
 
 #[derive(Debug)]
@@ -59,6 +69,7 @@ impl Certificate {
         loop {
             if let Ok(identity) = PeerIdentity::from_chain(&self.current.read().cert) {
                 expiry.gauge(&[]).set(identity.ends_s() as f64);
+                ENDS_S.lock().insert(self.port, identity.ends_s());
             }
             checks.tick().await;
             match certified_key(&self.cert, &self.key) {

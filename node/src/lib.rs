@@ -29,11 +29,13 @@ mod refusals;
 pub mod relay;
 pub mod run;
 mod supervisor;
+mod support;
 pub mod telemetry;
 mod ticks;
 pub mod tls;
 pub mod trace;
 pub mod trunk_tests;
+mod warnings;
 mod web;
 
 pub use tandem_documents::{calendar, center_config, lines};

@@ -145,6 +145,8 @@ declare!(NODE, "A node's service", Process {
     EMERGENCY_CALLS: Counter "tandem_emergency_calls_total" [kind] "Emergency calls that began at this node: emergency, test, or return.";
     EMERGENCY_CALLS_FAILED: Counter "tandem_emergency_calls_failed_total" [kind] "Those of them that no trunk or phone has taken.";
     ASKS: Counter "tandem_flow_asks_total" [outcome] "Requests to the programs of call flows: answered, or failed.";
+    WARNINGS: Gauge "tandem_warnings" [kind]
+        "Warnings of tandem cluster status about this node, its relay or the whole cluster: token, certificate, disk, events; after the loss of a site: sessions, links, trunks.";
     SPANS: Counter "tandem_otlp_spans_total" [outcome] "Spans for the OpenTelemetry collector: sent, or dropped because it was slow, missing or refused them.";
 });
 
@@ -178,6 +180,9 @@ declare!(DISK, "Disk and backups", Process {
     DISK_BUFFERS: Gauge "tandem_disk_buffer_bytes" [] "Memory of the store's write buffers and of the newest log entries; about 36 MiB at most.";
     DISK_FREE: Gauge "tandem_disk_free_bytes" [] "What the node may still write under its data directory.";
     DISK_SIZE: Gauge "tandem_disk_size_bytes" [] "The size of that file system.";
+    FOLDER_FREE: Gauge "tandem_folder_free_bytes" [folder]
+        "What the node may still write in a folder: data, recordings, or backups once there are any or they are scheduled.";
+    FOLDER_SIZE: Gauge "tandem_folder_size_bytes" [folder] "That + what is in use on the folder's file system.";
     RECORDING_STORE_FIT: Gauge "tandem_recording_store_fit" [] "1 while this node can store recordings; 0 while their disk is nearly full or fails.";
     RECORDINGS_SHORT: Gauge "tandem_recordings_short_of_copies" [] "Stored recordings that lack their second copy, and that this node is to repair.";
     BACKUP_INTERVAL: Gauge "tandem_backup_interval_seconds" [] "The setting every_hours; absent without scheduled backups, as the next two.";

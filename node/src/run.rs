@@ -47,8 +47,10 @@ use crate::{
     rpc::{
         attestation_server::AttestationServer, drill_peer_server::DrillPeerServer,
         keeper_server::KeeperServer, peer_server::PeerServer, raft_server::RaftServer,
+        support_server::SupportServer,
     },
     supervisor,
+    support::Support,
     telemetry::{self, Probe, otlp},
     ticks,
     tls::Only,
@@ -157,9 +159,16 @@ where
     let failed = watch::Sender::new(None);
     let recordings = recordings::Store::start(Arc::clone(&membership), key.clone());
     let drills = Drills::start(Arc::clone(&membership), key, fault);
-    serve_peers(&membership, &drills, &recordings, &tls, cluster, &failed);
-    let gate =
-        Gate::start(Arc::clone(&membership), drills, Arc::clone(&recordings), &settings, outbound);
+    let support = Support::start(Arc::clone(&membership), tls.clone());
+    serve_peers(&membership, &drills, &recordings, &support, &tls, cluster, &failed);
+    let gate = Gate::start(
+        Arc::clone(&membership),
+        drills,
+        Arc::clone(&recordings),
+        support,
+        &settings,
+        outbound,
+    );
     serve_operators(Arc::clone(&gate), &tls, api, &failed);
     let (reports, reported) = mpsc::unbounded_channel();
     membership.run_vital(
@@ -247,6 +256,7 @@ fn serve_peers(
     membership: &Arc<Membership>,
     drills: &Arc<Drills>,
     recordings: &Arc<recordings::Store>,
+    support: &Arc<Support>,
     tls: &Credentials,
     listener: TcpListener,
     failed: &watch::Sender<Option<Exit>>,
@@ -272,6 +282,10 @@ fn serve_peers(
         ))
         .add_service(InterceptedService::new(
             KeeperServer::from_arc(Arc::clone(recordings)),
+            Only(Role::Node),
+        ))
+        .add_service(InterceptedService::new(
+            SupportServer::from_arc(Arc::clone(support)),
             Only(Role::Node),
         ))
         .add_service(AttestationServer::new(peer));

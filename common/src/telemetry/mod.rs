@@ -14,4 +14,4 @@ pub mod quality;
 pub use http::{Health, Port, Source, StartError};
 pub use metric::{Group, Kind, Metric, Scope, is_counting};
 pub use page::Page;
-pub use process::{CERTIFICATE_EXPIRY, PROCESS};
+pub use process::{AUTHORITY_EXPIRY, CERTIFICATE_EXPIRY, PROCESS};

@@ -13,6 +13,8 @@ crate::declare!(PROCESS, "Every process", Process {
     BUILD: Gauge "tandem_build_info" [version] "Always 1; the label is the version of the program.";
     CERTIFICATE_EXPIRY: Gauge "tandem_certificate_expiry_timestamp_seconds" []
         "When the cluster's certificate that this process uses ends, as Unix time.";
+    AUTHORITY_EXPIRY: Gauge "tandem_authority_expiry_timestamp_seconds" []
+        "When the first authority in [tls] ca or in that certificate's chain ends, as Unix time.";
     STARTED: Gauge "process_start_time_seconds" [] "When the process started, as Unix time.";
     CPU: Counter "process_cpu_seconds_total" [] "Processor time of all threads, user + system, in whole seconds.";
     MEMORY: Gauge "process_resident_memory_bytes" [] "Memory that the process holds in RAM (VmRSS).";

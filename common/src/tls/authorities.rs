@@ -11,6 +11,7 @@ use rustls::{
 };
 
 use super::{FileError, certificates, provider, unusable};
+use crate::identity::PeerIdentity;
 
 /// The authorities and revocations of one file.
 #[derive(Debug, Clone)]
@@ -18,13 +19,23 @@ pub struct Authorities {
     pub(super) of_clients: Arc<dyn ClientCertVerifier>,
     /// Checks the certificate of a port.
     pub of_servers: Arc<WebPkiServerVerifier>,
+    /// When the first of them ends, as Unix time.
+    pub(super) ends_s: i64,
+}
+
+/// When the first of these certificates ends, as Unix time. One whose dates cannot be read counts as lasting.
+pub(super) fn first_end_s(all: &[CertificateDer<'_>]) -> i64 {
+    let read = all.iter().filter_map(|certificate| PeerIdentity::from_der(certificate).ok());
+    read.map(|identity| identity.ends_s()).min().unwrap_or(i64::MAX)
 }
 
 impl Authorities {
     /// Reads the PEM text of the file `ca`.
     pub fn parse(ca: &Path, pem: &[u8]) -> Result<Self, FileError> {
         let mut roots = RootCertStore::empty();
-        for root in certificates(ca, pem)? {
+        let all = certificates(ca, pem)?;
+        let ends_s = first_end_s(&all);
+        for root in all {
             roots.add(root).map_err(|error| unusable(ca, "authority", error))?;
         }
         let lists: Result<Vec<_>, _> = CertificateRevocationListDer::pem_slice_iter(pem).collect();
@@ -40,7 +51,7 @@ impl Authorities {
             .with_crls(lists)
             .allow_unknown_revocation_status()
             .build()?;
-        Ok(Self { of_clients, of_servers })
+        Ok(Self { of_clients, of_servers, ends_s })
     }
 
     /// Whether a process with this chain would be let in now.

@@ -24,7 +24,10 @@ use rustls::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::{Authorities, FileError, certificates, private_key, provider, read, with_key};
+use super::{
+    Authorities, FileError, authorities::first_end_s, certificates, private_key, provider, read,
+    with_key,
+};
 use crate::identity::{IdentityError, PeerIdentity, Role};
 
 const CHECK_EVERY: Duration = Duration::from_secs(2);
@@ -105,6 +108,13 @@ impl Credentials {
     /// The end of the certificate in use, as Unix time.
     pub fn ends_s(&self) -> i64 {
         self.current().identity.ends_s()
+    }
+
+    /// The first end of an authority in `[tls] ca` or in the chain of the certificate, as Unix time.
+    pub fn authority_ends_s(&self) -> i64 {
+        let current = self.current();
+        let between = current.own.cert.get(1..).unwrap_or_default();
+        current.authorities.ends_s.min(first_end_s(between))
     }
 
     /// A secret that outlasts a restart and that nobody else has: the private key's bytes, to be hashed.

@@ -146,6 +146,9 @@ impl Relay for Control {
             links: vitals.links.status(),
             counters: Some(vitals.counters.to_proto()),
             retiring: self.plane.is_retiring(),
+            link_flows_max: vitals.links.flows_max(),
+            certificate_ends_s: vitals.credentials.ends_s(),
+            authority_ends_s: vitals.credentials.authority_ends_s(),
         }))
     }
 

@@ -289,6 +289,11 @@ impl Links {
         }
     }
 
+    /// The setting `link_flows_max`.
+    pub fn flows_max(&self) -> u32 {
+        self.flows_max
+    }
+
     /// Where this relay takes links.
     pub fn address(&self) -> SocketAddr {
         self.endpoint.address()

@@ -15,6 +15,7 @@ use super::{
     members::{OfMember, Removal, confirm_removal, preview},
     offline,
     output::{self, duration, or_dash},
+    own_certificate,
 };
 use tandem_node::{
     api::cluster::quorum::{self, Change},
@@ -69,7 +70,7 @@ enum Command {
         after_help = "Examples:\n  tandem cluster remove 3 --dry-run   (the losses that the cluster tolerates before and after)\n  tandem cluster remove 3             (shows the same, and asks)\n\nThe cluster never accepts the node's number or its data again. A new machine, or the same one with an empty data directory, joins under a new number."
     )]
     Remove(Removal),
-    /// Show the nodes, the leader, and the totals of the queues.
+    /// Show the nodes, the leader, the totals of the queues, and what is about to run out.
     #[command(
         after_help = "Examples:\n  tandem cluster status\n  tandem cluster status --consistency local   (works also on a node that is cut off)\n  tandem cluster status --output json"
     )]
@@ -217,6 +218,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                         }
                     }
                 }
+                own_certificate::warn(&session);
                 output::print(form, &reply, status)
             }
             Command::Transfer { to } => {
@@ -422,10 +424,17 @@ fn status(reply: &StatusReply) -> String {
     // The quorum's words for a node without a majority say that it decides nothing.
     let voters = if as_of.alone.is_some() { None } else { reply.quorum.as_ref().map(quorum::text) };
     let standing: Vec<String> = voters.into_iter().chain(alone::lines(reply)).collect();
+    let mut warnings = String::new();
+    if !reply.warnings.is_empty() {
+        warnings.push('\n');
+    }
+    for warning in &reply.warnings {
+        warnings += &format!("\nwarning: {}", warning.message);
+    }
     format!(
         "{}\n{leader}, term {}, log at {}, digest {} (as of node {}, index {}, a leader heard {} ms \
          ago){clock}\n{}\n{}\n{}\n\nwaiting {} (unconfirmed {})  ringing {}  talking {}  longest wait {}  agents \
-         ready {} of {}",
+         ready {} of {}{warnings}",
         reply.cluster,
         reply.term,
         reply.last_log_index,

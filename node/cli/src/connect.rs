@@ -129,6 +129,11 @@ impl Session {
         SessionFile::of(&self.tls)
     }
 
+    /// The file of the operator's certificate; `None` if a token is shown in its place.
+    pub(super) fn operator_certificate(&self) -> Option<PathBuf> {
+        self.bearer.is_none().then(|| self.certs.join("operator.pem"))
+    }
+
     /// A connection for a call that has no deadline.
     pub(super) fn lasting(&self, channel: Channel) -> ApiChannel {
         ApiChannel::new(channel, Headers { patience: None, bearer: self.bearer.clone() })

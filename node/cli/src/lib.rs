@@ -39,6 +39,7 @@ mod members;
 mod offline;
 mod options;
 mod output;
+mod own_certificate;
 mod password_files;
 mod passwords;
 mod phone;

@@ -155,6 +155,7 @@ impl Driver {
             tokio::select! {
                 _ = idle_ticks.tick() => {
                     self.meter.load(&self.control);
+                    self.core.intake.set_trunk_calls(self.meter.calls_by_trunk(&self.control));
                     self.core.intake.set_full(self.control.leg_count() >= LEGS_MAX);
                     if self.alone.is_some() {
                         self.lease_renewed();

@@ -103,6 +103,11 @@ impl Meter {
         }
     }
 
+    /// The callers of each trunk of the settings file.
+    pub(super) fn calls_by_trunk(&self, control: &CallControl) -> Vec<u64> {
+        (0..self.trunk_calls.len()).map(|trunk| control.calls_of(TrunkId(trunk)) as u64).collect()
+    }
+
     fn sees_messages(&self) -> bool {
         tandem_common::telemetry::is_counting() || self.observed.traces.is_on()
     }

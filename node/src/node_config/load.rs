@@ -26,6 +26,7 @@ pub const TABLES: &[(&str, &[&str])] = &[
             "backup_dir",
             "recordings_dir",
             "history_days",
+            "events_needed_hours",
             "figures_days",
             "start_relay",
         ],
@@ -212,6 +213,7 @@ data_dir = "data"
 backup_dir = "backups"
 recordings_dir = "recordings"
 history_days = 30
+events_needed_hours = 24
 figures_days = 400
 start_relay = "node"
 

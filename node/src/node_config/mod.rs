@@ -80,6 +80,9 @@ pub struct NodeConfig {
     /// For how many days events and ended contacts are kept here, with callers' numbers, 1-3650.
     #[serde(default = "defaults::history_days")]
     pub history_days: u64,
+    /// For how many hours programs need events, 1-87600; `None`: for `history_days`. The node warns if it will keep fewer.
+    #[serde(default)]
+    pub events_needed_hours: Option<u64>,
     /// For how many days figures are kept here, 2-3650. They hold nothing about callers.
     #[serde(default = "defaults::figures_days")]
     pub figures_days: u64,
@@ -322,6 +325,9 @@ impl NodeConfig {
     fn check(&self) -> Result<(), InvalidSetting> {
         range("node", "id", self.id, 1, 1_000)?;
         range("node", "history_days", self.history_days, 1, 3_650)?;
+        if let Some(hours) = self.events_needed_hours {
+            range("node", "events_needed_hours", hours, 1, 87_600)?;
+        }
         range("node", "figures_days", self.figures_days, 2, 3_650)?;
         self.checked_name()?;
         self.checked_site()?;

@@ -9,7 +9,7 @@ use ::metrics::Label;
 use parking_lot::Mutex;
 use tandem_common::{
     config::TelemetryConfig,
-    telemetry::{CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
+    telemetry::{AUTHORITY_EXPIRY, CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
 };
 use tokio::runtime::Handle;
 
@@ -131,6 +131,7 @@ impl Probe {
 impl Source for Probe {
     fn read(&self, page: &mut Page) {
         page.set(&CERTIFICATE_EXPIRY, &[], self.0.credentials.ends_s() as f64);
+        page.set(&AUTHORITY_EXPIRY, &[], self.0.credentials.authority_ends_s() as f64);
         let takes_calls = self.takes_calls();
         page.flag(&metrics::ACCEPTS_CALLS, &[], takes_calls.takes == Takes::Yes);
         for (reason, _) in REFUSALS {

@@ -138,6 +138,7 @@ impl Cluster for Api {
         let as_of = as_of(&core, index, time);
         let is_alone = as_of.alone.is_some();
         reply.away_sites = away_sites(&core);
+        reply.warnings = self.support.warnings.all();
         reply.site_awaiting_order = crate::cluster::alone::order::site_awaiting_order(&core)
             .map(|site| site.to_string())
             .unwrap_or_default();

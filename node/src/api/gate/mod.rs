@@ -40,6 +40,7 @@ use crate::{
     cluster::{consensus::ReadError, server::Membership},
     drills::Drills,
     outbound, recordings,
+    support::Support,
 };
 
 /// Calls a second of one token or session, at one node. Five seconds' worth may come at once.
@@ -58,6 +59,7 @@ pub(crate) struct Gate {
     pub(crate) foreground: Foreground,
     pub(super) drills: Arc<Drills>,
     pub(super) recordings: Arc<recordings::Store>,
+    pub(super) support: Arc<Support>,
     pub(super) key: ClusterKey,
     pub(super) realm: String,
     pub(super) numbers: Reader,
@@ -104,6 +106,7 @@ impl Gate {
         membership: Arc<Membership>,
         drills: Arc<Drills>,
         recordings: Arc<recordings::Store>,
+        support: Arc<Support>,
         settings: &Settings,
         outbound: outbound::Client,
     ) -> Arc<Self> {
@@ -114,6 +117,7 @@ impl Gate {
             membership,
             drills,
             recordings,
+            support,
             foreground: Foreground::current(),
             key: settings.cluster_key.clone(),
             realm: settings.realm.clone(),

@@ -29,10 +29,12 @@ use crate::{
         consensus::Alone,
         liveness::{HealthReports, Intake, LeaseTable, LeaseWatch, ProgressCounter},
         replica::{Clock, Observed, Raft, Replica, WallClocks},
-        transport::{Member, Peers, Purpose, RoundTrips, SnapshotTransfers, named_leader},
+        transport::{
+            MESSAGE_BYTES_MAX, Member, Peers, Purpose, RoundTrips, SnapshotTransfers, named_leader,
+        },
     },
     node_config::ClusterConfig,
-    rpc::peer_client::PeerClient,
+    rpc::{peer_client::PeerClient, support_client::SupportClient},
 };
 
 /// Time for a node to catch up before a read.
@@ -225,6 +227,21 @@ impl Core {
             .channel(record.raft_address(), Purpose::Command)
             .map_err(|error| tonic::Status::unavailable(error.to_string()))?;
         Ok((PeerClient::new(channel), DiskId(record.disk().0)))
+    }
+
+    /// A client for what another node tells operators. Its connection carries nothing that calls wait for.
+    pub(crate) fn support_of(
+        &self,
+        node: NodeId,
+    ) -> Result<SupportClient<tonic::transport::Channel>, tonic::Status> {
+        let record = self
+            .record(node)
+            .ok_or_else(|| tonic::Status::not_found(format!("{node} is not in the membership")))?;
+        let channel = self
+            .peers
+            .channel(record.raft_address(), Purpose::Support)
+            .map_err(|error| tonic::Status::unavailable(error.to_string()))?;
+        Ok(SupportClient::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX))
     }
 
     /// A signed request to another node.

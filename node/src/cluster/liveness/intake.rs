@@ -26,6 +26,8 @@ pub struct Intake {
     full: AtomicBool,
     /// Whether call control has an emergency call, of which the log may not know.
     emergency: AtomicBool,
+    /// The callers of each trunk of the settings file, in its order.
+    trunk_calls: Mutex<Vec<u64>>,
     questions: Mutex<BTreeMap<NodeId, Arc<Semaphore>>>,
 }
 
@@ -48,6 +50,14 @@ impl Intake {
     /// Records whether call control has reached its limit of legs.
     pub fn set_full(&self, full: bool) {
         self.full.store(full, Relaxed);
+    }
+
+    pub(crate) fn set_trunk_calls(&self, calls: Vec<u64>) {
+        *self.trunk_calls.lock() = calls;
+    }
+
+    pub(crate) fn trunk_calls(&self) -> Vec<u64> {
+        self.trunk_calls.lock().clone()
     }
 
     pub(crate) fn set_emergency_call(&self, has_one: bool) {

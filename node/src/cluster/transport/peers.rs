@@ -50,6 +50,8 @@ pub enum Purpose {
     Captures,
     /// Other nodes' files of recordings and voicemail.
     Recordings,
+    /// What nodes tell each other for their operators.
+    Support,
 }
 
 /// The pool.
