@@ -658,6 +658,88 @@ tests:
               runbook: docs/alerts/TandemCertificateEndsSoon.md
       - { eval_time: 41m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
 
+  - name: the authority ends, and is replaced
+    interval: 1m
+    input_series:
+      - { series: 'tandem_authority_expiry_timestamp_seconds{job="tandem-node", instance="192.0.2.10:9470", site="lon"}', values: 86400x22 31536000x4 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: TandemCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: { severity: warning, job: tandem-node, instance: "192.0.2.10:9470", site: lon }
+            exp_annotations:
+              summary: A certificate of tandem-node at 192.0.2.10:9470 ends within 14 days.
+              runbook: docs/alerts/TandemCertificateEndsSoon.md
+      - { eval_time: 25m, alertname: TandemCertificateEndsSoon, exp_alerts: [] }
+
+  - name: a token nears its end; two nodes say so, and it is one alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_warnings{kind="token", node="lon-1", site="lon"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_warnings{kind="token", node="fra-1", site="fra"}', values: 0x2 1x19 0x4 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemTokenEndsSoon, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: TandemTokenEndsSoon
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A token ends within 14 days, or has just ended.
+              runbook: docs/alerts/TandemTokenEndsSoon.md
+      - { eval_time: 25m, alertname: TandemTokenEndsSoon, exp_alerts: [] }
+
+  - name: the disk of recordings fills; a node whose data disk fills has its own alert
+    interval: 1m
+    input_series:
+      - { series: 'tandem_warnings{kind="disk", node="lon-1", site="lon"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_warnings{kind="disk", node="fra-1", site="fra"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_disk_free_bytes{node="fra-1", site="fra"}', values: 5x27 }
+      - { series: 'tandem_disk_size_bytes{node="fra-1", site="fra"}', values: 100x27 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemRoomRunsOut, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: TandemRoomRunsOut
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 has little room left for recordings or backups.
+              runbook: docs/alerts/TandemRoomRunsOut.md
+      - { eval_time: 25m, alertname: TandemRoomRunsOut, exp_alerts: [] }
+
+  - name: events come faster than a node can keep them
+    interval: 1m
+    input_series:
+      - { series: 'tandem_warnings{kind="events", node="lon-1", site="lon"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_warnings{kind="events", node="fra-1", site="fra"}', values: 0x27 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemEventsRunOut, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: TandemEventsRunOut
+        exp_alerts:
+          - exp_labels: { severity: warning, node: lon-1, site: lon }
+            exp_annotations:
+              summary: Node lon-1 will drop events sooner than they are needed.
+              runbook: docs/alerts/TandemEventsRunOut.md
+      - { eval_time: 25m, alertname: TandemEventsRunOut, exp_alerts: [] }
+
+  - name: the links of two nodes would not carry a lost site; a short peak of sessions raises nothing
+    interval: 1m
+    input_series:
+      - { series: 'tandem_warnings{kind="links", node="lon-1", site="lon"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_warnings{kind="links", node="fra-1", site="fra"}', values: 0x2 1x19 0x4 }
+      - { series: 'tandem_warnings{kind="sessions", node="lon-1", site="lon"}', values: 0x17 1x2 0x6 }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: TandemNoRoomForLostSite, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: TandemNoRoomForLostSite
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: links }
+            exp_annotations:
+              summary: After the loss of a site, the limit of links would not carry the present load.
+              runbook: docs/alerts/TandemNoRoomForLostSite.md
+      - { eval_time: 25m, alertname: TandemNoRoomForLostSite, exp_alerts: [] }
+
   - name: a relay is down beside its node; a host that is gone is not counted twice
     interval: 1m
     input_series:

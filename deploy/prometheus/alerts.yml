@@ -342,18 +342,61 @@ groups:
           summary: Node {{ $labels.node }} has made no backup for two of its intervals.
           runbook: docs/alerts/TandemBackupOverdue.md
 
-      # The others are the certificates of [web] listen and [sip] tls.
+      # The others are the certificates of [web] listen and [sip] tls, and the authorities.
       - alert: TandemCertificateEndsSoon
         expr: |
           max by (job, instance, site) (tandem_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
           or max by (job, instance, site) (tandem_web_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
           or max by (job, instance, site) (tandem_sip_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+          or max by (job, instance, site) (tandem_authority_expiry_timestamp_seconds) - time() < 14 * 86400
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: A certificate of {{ $labels.job }} at {{ $labels.instance }} ends within 14 days.
           runbook: docs/alerts/TandemCertificateEndsSoon.md
+
+  # The nodes judge these themselves, and `tandem cluster status` has their words.
+  - name: tandem-warnings
+    rules:
+      - alert: TandemTokenEndsSoon
+        expr: max(tandem_warnings{kind="token"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A token ends within 14 days, or has just ended.
+          runbook: docs/alerts/TandemTokenEndsSoon.md
+
+      # Not beside TandemDiskFilling, because the folders often share one disk.
+      - alert: TandemRoomRunsOut
+        expr: |
+          max by (node, site) (tandem_warnings{kind="disk"}) > 0
+          unless on (node) tandem_disk_free_bytes / tandem_disk_size_bytes < 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} has little room left for recordings or backups.
+          runbook: docs/alerts/TandemRoomRunsOut.md
+
+      - alert: TandemEventsRunOut
+        expr: max by (node, site) (tandem_warnings{kind="events"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node {{ $labels.node }} will drop events sooner than they are needed.
+          runbook: docs/alerts/TandemEventsRunOut.md
+
+      - alert: TandemNoRoomForLostSite
+        expr: max by (kind) (tandem_warnings{kind=~"sessions|links|trunks"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: After the loss of a site, the limit of {{ $labels.kind }} would not carry the present load.
+          runbook: docs/alerts/TandemNoRoomForLostSite.md
 
   - name: tandem-media
     rules:

@@ -324,6 +324,12 @@ async fn a_relay_has_no_certificate(center: &mut Center, prometheus: &mut Promet
 
     fs::write(&file, for_a_week(center, "mil-1")).unwrap();
     prometheus.until_fired("TandemCertificateEndsSoon", &relay).await;
+    let is_warned = async || {
+        Ok(center
+            .text(&["cluster", "status"])
+            .contains("certificate of the relay of node mil-1 ends"))
+    };
+    center.lab.cluster.until("the status names the certificate", is_warned).await.unwrap();
     fs::write(&file, own).unwrap();
     center.lab.cluster.stop_relay(2).await.unwrap();
 }

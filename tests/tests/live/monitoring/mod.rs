@@ -4,6 +4,7 @@
 mod dashboards;
 mod faults;
 mod prometheus;
+mod warnings;
 mod watched;
 
 use std::{
@@ -13,12 +14,13 @@ use std::{
     process::Command,
 };
 
-/// A test of `faults`.
+/// A test of `faults` or `warnings`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Run {
     Losses,
     Troubles,
     Bugs,
+    Warnings,
 }
 
 /// The run in which each alert fires and clears. A run fails unless it has seen both of all that it has here.
@@ -57,6 +59,10 @@ const SHOWN_BY: &[(&str, Run)] = &[
     ("TandemCertificateEndsSoon", Run::Troubles),
     ("TandemDiskSlow", Run::Troubles),
     ("TandemDecisionsStopped", Run::Troubles),
+    ("TandemTokenEndsSoon", Run::Warnings),
+    ("TandemRoomRunsOut", Run::Warnings),
+    ("TandemEventsRunOut", Run::Warnings),
+    ("TandemNoRoomForLostSite", Run::Warnings),
     ("TandemReplicasDiffer", Run::Bugs),
     ("TandemBugMet", Run::Bugs),
     ("TandemNodeNotScraped", Run::Bugs),

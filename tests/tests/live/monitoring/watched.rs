@@ -21,7 +21,13 @@ const GIVES_UP_MS: u64 = 6_000;
 
 /// A center whose phones are registered. Nobody is logged in, nobody calls, no alert fires.
 pub(super) async fn start() -> (Center, Prometheus) {
+    start_with(|_| ()).await
+}
+
+/// The same, after a change to the nodes' settings.
+pub(super) async fn start_with(change: fn(&Lab)) -> (Center, Prometheus) {
     let lab = Lab::prepare_on_disks(Plan::with_web);
+    change(&lab);
     lab.put("sip", "register_rate_max = 10");
     listen_for_tls(&lab);
     lab.cluster.put_settings(BACKS_UP, "node", "backup_dir = \"backups\"").unwrap();
