@@ -138,6 +138,39 @@ tests:
               runbook: docs/alerts/TandemNobodyAtWork.md
       - { eval_time: 10m, alertname: TandemNobodyAtWork, exp_alerts: [] }
 
+  - name: callers wait at a site that serves alone, although the majority has agents for their queues
+    interval: 1m
+    input_series:
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales"}', values: 6x14 }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="sales", node="lon-1", site="lon"}', values: 0x12 stale }
+      - { series: 'tandem_queue_callers_unserved{tenant="default", queue="sales", node="lon-1", site="lon"}', values: 2x12 stale }
+      - { series: 'tandem_queue_agents_logged_in{tenant="default", queue="help", node="lon-1", site="lon"}', values: 1x12 stale }
+      - { series: 'tandem_queue_callers_unserved{tenant="default", queue="help", node="lon-1", site="lon"}', values: 1x12 stale }
+      - { series: 'tandem_queue_longest_wait_seconds{tenant="default", queue="help", node="lon-1", site="lon"}', values: 90+60x12 stale }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: TandemNobodyAtWork
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: default, queue: sales, site: lon }
+            exp_annotations:
+              summary: Callers wait in queue sales, and none of its agents is logged in.
+              runbook: docs/alerts/TandemNobodyAtWork.md
+      - eval_time: 12m
+        alertname: TandemNobodyReady
+        exp_alerts:
+          - exp_labels: { severity: critical, tenant: default, queue: help, site: lon }
+            exp_annotations:
+              summary: Callers wait in queue help, and all of its agents are away.
+              runbook: docs/alerts/TandemNobodyReady.md
+      - eval_time: 12m
+        alertname: TandemLongWaits
+        exp_alerts:
+          - exp_labels: { severity: warning, tenant: default, queue: help, site: lon }
+            exp_annotations:
+              summary: In queue help callers wait for more than a minute, again and again.
+              runbook: docs/alerts/TandemLongWaits.md
+      - { eval_time: 14m, alertname: TandemNobodyAtWork, exp_alerts: [] }
+
   - name: callers wait while every agent is away, until one comes back
     interval: 1m
     input_series:

@@ -2,13 +2,14 @@
 # Tandem's documentation. Tests: `promtool test rules alerts.test.yml`.
 #
 # Every node that is current serves the series of the whole cluster, so those are taken with `max by`, after `rate`.
+# A node that serves alone adds the gauges of its own queues. Only those have `site`, so each side is judged by itself.
 # Each `for` is longer than a restart of what the rule watches.
 
 groups:
   - name: tandem-promises
     rules:
       - alert: TandemCallerWaitsBesideFreeAgent
-        expr: max by (tenant, queue) (tandem_queue_waiting_beside_free_agent) > 0
+        expr: max by (tenant, queue, site) (tandem_queue_waiting_beside_free_agent) > 0
         for: 1m
         labels:
           severity: critical
@@ -66,8 +67,8 @@ groups:
 
       - alert: TandemNobodyAtWork
         expr: |
-          max by (tenant, queue) (tandem_queue_callers_unserved) > 0
-          and max by (tenant, queue) (tandem_queue_agents_logged_in) == 0
+          max by (tenant, queue, site) (tandem_queue_callers_unserved) > 0
+          and max by (tenant, queue, site) (tandem_queue_agents_logged_in) == 0
         for: 2m
         labels:
           severity: critical
@@ -77,8 +78,8 @@ groups:
 
       - alert: TandemNobodyReady
         expr: |
-          max by (tenant, queue) (tandem_queue_callers_unserved) > 0
-          and max by (tenant, queue) (tandem_queue_agents_logged_in) > 0
+          max by (tenant, queue, site) (tandem_queue_callers_unserved) > 0
+          and max by (tenant, queue, site) (tandem_queue_agents_logged_in) > 0
         for: 2m
         labels:
           severity: critical
@@ -88,8 +89,8 @@ groups:
 
       - alert: TandemLongWaits
         expr: |
-          max by (tenant, queue) (tandem_queue_longest_wait_seconds) > 60
-          and max by (tenant, queue) (tandem_queue_agents_logged_in) > 0
+          max by (tenant, queue, site) (tandem_queue_longest_wait_seconds) > 60
+          and max by (tenant, queue, site) (tandem_queue_agents_logged_in) > 0
         for: 10m
         labels:
           severity: warning

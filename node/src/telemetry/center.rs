@@ -2,7 +2,8 @@
 //!
 //! The state is read in short looks, because decisions wait for each (`api/paging.rs`). Only a node that is current serves
 //! these series: the figures of one that is cut off would stand beside the true ones and could not be told from them.
-//! For the same reason they always come from the cluster's replica, never from a lone site's copy.
+//! For the same reason they come from the cluster's replica. A node that serves alone adds the gauges of its copy's queues,
+//! which its own labels tell apart.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,7 +19,7 @@ use tandem_cluster::{
 };
 use tandem_common::{
     config::TelemetryConfig,
-    telemetry::{Metric, Page},
+    telemetry::{Metric, Page, Scope},
 };
 use tandem_routing::{
     entity::{
@@ -147,9 +148,26 @@ struct SiteSeen {
     agents: BTreeMap<&'static str, u64>,
 }
 
+/// The state that is read.
+#[derive(Debug, Clone, Copy)]
+enum Side<'a> {
+    Cluster(&'a Core),
+    /// The copy of a node that serves alone.
+    Alone(&'a Core),
+}
+
+impl Side<'_> {
+    fn read<R>(self, look: impl FnOnce(&Machine) -> R) -> R {
+        match self {
+            Self::Cluster(core) => core.store.read(|replica, _| look(&replica.0)),
+            Self::Alone(core) => core.view(|replica, _| look(&replica.0)),
+        }
+    }
+}
+
 /// Goes through a table from a row on, in short looks.
 fn each<R: Row>(
-    core: &Core,
+    side: Side<'_>,
     table: fn(&State) -> &Table<R>,
     mut cursor: Cursor<R::Key>,
     mut see: impl FnMut(&State, &R),
@@ -158,7 +176,37 @@ fn each<R: Row>(
         let state = machine.queue();
         cursor.each(&Look::begin(), table(state), |row| see(state, row))
     };
-    while !core.store.read(|replica, _| look(&replica.0)) {}
+    while !side.read(&mut look) {}
+}
+
+/// Reads the queues of a node that serves alone into the page, so that alerts see its callers.
+pub(super) fn read_alone(core: &Core, page: &mut Page) {
+    if !core.alone.is_serving() {
+        return;
+    }
+    let mut seen = Seen::of(Side::Alone(core), core.clock.now(), false);
+    seen.check_promise(Side::Alone(core));
+    // After a merge during the reading, these would be the whole cluster's figures.
+    if core.alone.is_serving() {
+        write_gauges_of_queues(&seen, Scope::Process, page);
+    }
+}
+
+fn write_gauges_of_queues(seen: &Seen, scope: Scope, page: &mut Page) {
+    let of = |metric: Metric| Metric { scope, ..metric };
+    for queue in seen.queues.values() {
+        let labels = &[seen.tenant(queue.tenant), queue.name.as_str()];
+        page.number(&of(m::QUEUE_WAITING), labels, queue.contacts.waiting());
+        page.millis(&of(m::QUEUE_LONGEST_WAIT), labels, queue.contacts.longest_wait_ms);
+        // Left out while all is well, because a large center has no room for another series of every queue.
+        if queue.callers > 0 && queue.serving == 0 {
+            page.number(&of(m::QUEUE_UNSERVED), labels, queue.callers);
+        }
+        page.number(&of(m::QUEUE_CONNECTED), labels, queue.contacts.connected);
+        page.number(&of(m::QUEUE_AGENTS_READY), labels, queue.ready);
+        page.number(&of(m::QUEUE_AGENTS_LOGGED_IN), labels, queue.logged_in);
+        page.number(&of(m::QUEUE_BESIDE_AGENT), labels, queue.beside_free_agent);
+    }
 }
 
 impl Center {
@@ -175,8 +223,8 @@ impl Center {
         {
             return false;
         }
-        let mut seen = Seen::of(core, core.clock.now(), self.agent_metrics);
-        seen.check_promise(core);
+        let mut seen = Seen::of(Side::Cluster(core), core.clock.now(), self.agent_metrics);
+        seen.check_promise(Side::Cluster(core));
         self.add_up(core, &seen);
         self.write_queues(&seen, page);
         self.write_sites(&seen, page);
@@ -199,30 +247,21 @@ impl Center {
             .read(|replica, _| (replica.0.queue().interval(), replica.0.awaits_figures()));
         let settled = if awaits_figures { self.queues.held_back(running) } else { running };
         let from = Cursor::At((self.queues.read_from(running), QueueId::default()));
-        each(core, State::queue_intervals, from, |_, row| {
+        each(Side::Cluster(core), State::queue_intervals, from, |_, row| {
             self.queues.see(row.start, row.queue, counts_of(row));
         });
         self.queues.end_reading(settled, |queue| seen.queues.contains_key(queue));
         let from = Cursor::At((self.sites.read_from(running), SiteId::default()));
-        each(core, State::site_intervals, from, |_, row| {
+        each(Side::Cluster(core), State::site_intervals, from, |_, row| {
             self.sites.see(row.start, row.site, [row.answered.into(), row.from_elsewhere.into()]);
         });
         self.sites.end_reading(settled, |site| seen.sites.contains_key(site));
     }
 
     fn write_queues(&self, seen: &Seen, page: &mut Page) {
+        write_gauges_of_queues(seen, Scope::Cluster, page);
         for (id, queue) in &seen.queues {
             let labels = &[seen.tenant(queue.tenant), queue.name.as_str()];
-            page.number(&m::QUEUE_WAITING, labels, queue.contacts.waiting());
-            page.millis(&m::QUEUE_LONGEST_WAIT, labels, queue.contacts.longest_wait_ms);
-            // Left out while all is well, because a large center has no room for another series of every queue.
-            if queue.callers > 0 && queue.serving == 0 {
-                page.number(&m::QUEUE_UNSERVED, labels, queue.callers);
-            }
-            page.number(&m::QUEUE_CONNECTED, labels, queue.contacts.connected);
-            page.number(&m::QUEUE_AGENTS_READY, labels, queue.ready);
-            page.number(&m::QUEUE_AGENTS_LOGGED_IN, labels, queue.logged_in);
-            page.number(&m::QUEUE_BESIDE_AGENT, labels, queue.beside_free_agent);
             for ((metric, units), sum) in QUEUE_COUNTERS.iter().zip(self.queues.of(*id)) {
                 page.number(metric, labels, sum / units);
             }
@@ -391,16 +430,16 @@ fn write_members(core: &Core, seen: &Seen, page: &mut Page) {
 }
 
 impl Seen {
-    fn of(core: &Core, now: ClusterTime, agent_metrics: bool) -> Self {
+    fn of(side: Side<'_>, now: ClusterTime, agent_metrics: bool) -> Self {
         let mut seen = Self::default();
-        each(core, State::tenants, Cursor::Begin, |_, row| {
+        each(side, State::tenants, Cursor::Begin, |_, row| {
             seen.tenants.insert(row.id, row.name.clone());
         });
-        each(core, State::sites, Cursor::Begin, |_, row| {
+        each(side, State::sites, Cursor::Begin, |_, row| {
             let (name, contacts, agents) = (row.name.clone(), Counts::default(), BTreeMap::new());
             seen.sites.insert(row.id, SiteSeen { name, state: row.state, contacts, agents });
         });
-        each(core, State::queues, Cursor::Begin, |_, row| {
+        each(side, State::queues, Cursor::Begin, |_, row| {
             if row.tenant == TenantId::TESTS {
                 return;
             }
@@ -418,7 +457,7 @@ impl Seen {
             };
             seen.queues.insert(row.id, queue);
         });
-        each(core, State::contacts, Cursor::Begin, |_, row| {
+        each(side, State::contacts, Cursor::Begin, |_, row| {
             if row.tenant == TenantId::TESTS {
                 return;
             }
@@ -433,7 +472,7 @@ impl Seen {
                 queue.oldest.push(row.id);
             }
         });
-        each(core, State::agents, Cursor::Begin, |state, row| {
+        each(side, State::agents, Cursor::Begin, |state, row| {
             if row.tenant == TenantId::TESTS {
                 return;
             }
@@ -465,7 +504,7 @@ impl Seen {
     }
 
     /// Invariant R10, on a sample. Each contact is judged within one look, by the rows as they are then.
-    fn check_promise(&mut self, core: &Core) {
+    fn check_promise(&mut self, side: Side<'_>) {
         for queue in self.queues.values_mut().filter(|queue| !queue.free.is_empty()) {
             let waits_beside_one = |state: &State, id: &ContactId| {
                 let Some(contact) = state.contacts().get(id) else { return false };
@@ -475,7 +514,7 @@ impl Seen {
             let found = queue
                 .oldest
                 .iter()
-                .filter(|id| core.store.read(|replica, _| waits_beside_one(replica.0.queue(), id)));
+                .filter(|id| side.read(|machine| waits_beside_one(machine.queue(), id)));
             queue.beside_free_agent = found.count() as u64;
         }
     }

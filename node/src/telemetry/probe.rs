@@ -13,7 +13,10 @@ use tandem_common::{
 };
 use tokio::runtime::Handle;
 
-use super::{center::Center, own};
+use super::{
+    center::{self, Center},
+    own,
+};
 use crate::{
     api::webhooks,
     cluster::{
@@ -140,6 +143,7 @@ impl Source for Probe {
         let core = self.0.membership.get().and_then(|membership| membership.core());
         let is_current = core.is_some_and(|core| {
             own::read(&core, page);
+            center::read_alone(&core, page);
             let is_current = self.0.center.lock().read(&core, page);
             if is_current {
                 webhooks::write_lags(&core, page);

@@ -14,7 +14,8 @@ Every metric of node and relay. [operating/monitoring.md](operating/monitoring.m
 - A metric of the **cluster** has only the labels below. Every node that is current serves the same series, so take the
   maximum, after the rate: `max by (queue) (rate(tandem_queue_answered_total[5m]))`.
 - Counters begin at 0 when the process starts. The cluster's rise by exactly what `tandem stats` counts, except that
-  they may miss what a site did while it served alone. Such a site serves only the metrics of its processes.
+  they may miss what a site did while it served alone.
+- A node that serves alone serves the gauges of its own queues, with the labels `node` and `site` of a process.
 
 This page is generated from `node/src/metrics.rs` and `media-relay/src/telemetry.rs`:
 `UPDATE=1 cargo test -p tandem-node reference`.

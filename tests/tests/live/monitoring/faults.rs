@@ -101,13 +101,17 @@ async fn calls_do_not_get_out(center: &Center, prometheus: &mut Prometheus) {
     prometheus.until_quiet().await;
 }
 
-/// Both links of a site that may serve alone are cut. Each side says so until they have merged.
+/// Both links of a site that may serve alone are cut. Each side says so until they have merged, and a caller who waits
+/// there in vain is seen.
 async fn a_site_serves_alone(center: &Center, prometheus: &mut Prometheus) {
     center.run("site set lon --when-cut-off serve");
+    let caller = waits_at(center, "8001").await;
     let down = LinkSettings { state: LinkState::Down, ..LinkSettings::default() };
     [1, 2].into_iter().for_each(|far| center.lab.link(0, far, &down));
     prometheus.until_fired("TandemSiteServesAlone", r#"site="lon""#).await;
     prometheus.until_fired("TandemSiteAway", r#"site="lon""#).await;
+    prometheus.until_fired("TandemNobodyAtWork", r#"queue="night", site="lon""#).await;
+    caller.hang_up().await.unwrap();
     [1, 2].into_iter().for_each(|far| center.lab.link(0, far, &LinkSettings::default()));
     prometheus.until_quiet().await;
     center.run("site set lon --when-cut-off refuse");
