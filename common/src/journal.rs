@@ -10,7 +10,7 @@ use std::{
 use tracing::{Level, Metadata};
 use tracing_subscriber::fmt::MakeWriter;
 
-use crate::repeats;
+use crate::{recent_log, repeats};
 
 /// Whether this process is ending in order.
 static STOPS: AtomicBool = AtomicBool::new(false);
@@ -67,7 +67,7 @@ impl MakeWriter<'_> for Journal {
     type Writer = LogLine;
 
     fn make_writer(&self) -> LogLine {
-        LogLine { prefix: "", is_news: true }
+        LogLine { prefix: "", is_news: true, is_kept: false }
     }
 
     fn make_writer_for(&self, meta: &Metadata<'_>) -> LogLine {
@@ -76,7 +76,8 @@ impl MakeWriter<'_> for Journal {
             Levels::Unwritten => "",
         };
         let is_ours = meta.target().starts_with("tandem");
-        LogLine { prefix, is_news: (is_ours || !is_stopping()) && repeats::is_news(meta) }
+        let is_news = (is_ours || !is_stopping()) && repeats::is_news(meta);
+        LogLine { prefix, is_news, is_kept: *meta.level() <= Level::INFO }
     }
 }
 
@@ -94,12 +95,17 @@ fn prefix(level: Level) -> &'static str {
 pub struct LogLine {
     prefix: &'static str,
     is_news: bool,
+    /// Whether a bundle may have it. Below `info`, libraries log what they send and receive.
+    is_kept: bool,
 }
 
 impl Write for LogLine {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         if !self.is_news {
             return Ok(line.len());
+        }
+        if self.is_kept {
+            recent_log::keep(line);
         }
         // In one piece: another thread writes as well.
         let text = [std::mem::take(&mut self.prefix).as_bytes(), line].concat();

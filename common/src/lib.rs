@@ -5,6 +5,7 @@ pub mod config;
 pub mod identity;
 pub mod journal;
 pub mod manual;
+pub mod recent_log;
 pub mod repeats;
 pub mod tcp;
 pub mod telemetry;

@@ -40,6 +40,10 @@ pub const SESSIONS_PER_CALL_MAX: usize = 256;
 pub const CALLS_PER_CONNECTION_MAX: u32 = 256;
 /// Largest call, in bytes (256 sessions with the longest playing, 5 kB each).
 pub const CALL_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// The relay's log in a support bundle, in bytes.
+/// At the limit: older lines are left out.
+pub const LOG_TOLD_BYTES_MAX: usize = 1024 * 1024;
+const _: () = assert!(2 * LOG_TOLD_BYTES_MAX <= CALL_BYTES_MAX, "the metrics need the rest");
 /// Events that wait for one listener before it is cut off.
 pub const EVENTS_QUEUED_MAX: usize = 4_096;
 /// Nodes that listen to one relay.

@@ -11,6 +11,7 @@ mod certificate;
 pub mod cluster;
 #[cfg(test)]
 mod damaged_files_tests;
+mod diagnosis;
 mod drills;
 pub mod edge;
 pub mod entropy;
@@ -25,6 +26,7 @@ pub mod phones;
 pub mod prompts;
 pub mod recording_folder;
 pub mod recordings;
+pub mod redact;
 mod refusals;
 pub mod relay;
 pub mod run;

@@ -155,11 +155,11 @@ where
     let peers = Peers::new(tls.clone());
     let fault = drills::SavedFault::resume(&config, &peers);
     relay::start(Arc::clone(&config), file, &peers).await?;
-    let membership = Membership::begin(Arc::clone(&config), peers).await?;
+    let membership = Membership::begin(Arc::clone(&config), peers.clone()).await?;
     let failed = watch::Sender::new(None);
     let recordings = recordings::Store::start(Arc::clone(&membership), key.clone());
     let drills = Drills::start(Arc::clone(&membership), key, fault);
-    let support = Support::start(Arc::clone(&membership), tls.clone());
+    let support = Support::start(Arc::clone(&membership), peers, tls.clone());
     serve_peers(&membership, &drills, &recordings, &support, &tls, cluster, &failed);
     let gate = Gate::start(
         Arc::clone(&membership),

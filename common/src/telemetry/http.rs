@@ -8,7 +8,7 @@ use std::{
     convert::Infallible,
     io,
     net::SocketAddr,
-    sync::Arc,
+    sync::{Arc, OnceLock},
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
@@ -54,6 +54,15 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 const PLAIN: &str = "text/plain; charset=utf-8";
 const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+/// What answers at this process's port, if it has one.
+static SERVED: OnceLock<Arc<Site>> = OnceLock::new();
+
+/// What a scraper would get now; `None` if this process serves no metrics.
+pub async fn current_page() -> Option<String> {
+    let answer = Arc::clone(SERVED.get()?).answer(Path::Metrics).await;
+    Some(String::from_utf8_lossy(&answer.body).into_owned())
+}
 
 /// One line for a person: why all is well, or why not.
 pub type Health = Result<String, String>;
@@ -147,6 +156,7 @@ impl Port {
             started: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default(),
             answers: Default::default(),
         });
+        SERVED.get_or_init(|| Arc::clone(&site));
         let thread = std::thread::Builder::new().name("telemetry".to_owned());
         thread.spawn(move || runtime.block_on(accept(listener, site)))?;
         Ok(())

@@ -11,7 +11,7 @@ mod page;
 mod process;
 pub mod quality;
 
-pub use http::{Health, Port, Source, StartError};
+pub use http::{Health, Port, Source, StartError, current_page};
 pub use metric::{Group, Kind, Metric, Scope, is_counting};
 pub use page::Page;
 pub use process::{AUTHORITY_EXPIRY, CERTIFICATE_EXPIRY, PROCESS};

@@ -17,11 +17,11 @@ use std::{
 
 use tandem_proto::relay::v1::{
     ChangeReply, ChangeRequest, CollectReply, CollectRequest, CrashReply, CrashRequest,
-    CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest, EventsRequest, PutOutcome,
-    PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent,
-    RemoveResult, RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
-    SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
-    WitnessReply, WitnessRequest, change_request::Change,
+    CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest, DiagnoseReply, DiagnoseRequest,
+    EventsRequest, PutOutcome, PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply,
+    PutSoundRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
+    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
+    SetNeighboursReply, SetNeighboursRequest, WitnessReply, WitnessRequest, change_request::Change,
 };
 use tandem_rpc::relay_server::Relay;
 use tandem_rtp::{ids::NodeId, session::Owner};
@@ -29,7 +29,7 @@ use tokio_stream::{Stream, StreamExt};
 use tonic::{Request, Response, Status, Streaming, service::Interceptor};
 
 use crate::{
-    limits::{CUT_MAX, LINKS_MAX, SESSIONS_PER_CALL_MAX},
+    limits::{CUT_MAX, LINKS_MAX, LOG_TOLD_BYTES_MAX, SESSIONS_PER_CALL_MAX},
     link::{LinkFull, endpoint_proto},
     media::{MediaPlane, PutRefused, Removed},
     relay::Vitals,
@@ -38,7 +38,11 @@ use crate::{
 };
 use convert::{leg_from, leg_to};
 use events::EventStream;
-use tandem_common::identity::{PeerIdentity, Role};
+use tandem_common::{
+    identity::{PeerIdentity, Role},
+    recent_log,
+    telemetry::current_page,
+};
 
 /// Lets only nodes in.
 #[derive(Clone)]
@@ -150,6 +154,14 @@ impl Relay for Control {
             certificate_ends_s: vitals.credentials.ends_s(),
             authority_ends_s: vitals.credentials.authority_ends_s(),
         }))
+    }
+
+    async fn diagnose(
+        &self,
+        _request: Request<DiagnoseRequest>,
+    ) -> Result<Response<DiagnoseReply>, Status> {
+        let metrics = current_page().await;
+        Ok(Response::new(DiagnoseReply { log: recent_log::latest(LOG_TOLD_BYTES_MAX), metrics }))
     }
 
     async fn put_sessions(

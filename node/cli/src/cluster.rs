@@ -9,7 +9,7 @@ use tandem_proto::api::v1::{
 };
 
 use super::{
-    CliError, Connection, Reading, alone, certs,
+    CliError, Connection, Reading, alone, bundle, certs,
     connect::{Session, block_on},
     draining, joining,
     members::{OfMember, Removal, confirm_removal, preview},
@@ -78,6 +78,12 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
+    /// Gather the versions, settings, status, metrics and logs of all nodes and relays into one
+    /// file for a ticket.
+    #[command(
+        after_help = "Examples:\n  tandem cluster bundle\n  tandem cluster bundle --to ticket-4711.txt\n\nThe file is plain text, without secrets or callers' numbers. The command needs no majority, and says what it could not get."
+    )]
+    Bundle(bundle::Arguments),
     /// Back up a running node's state to its backup folder, and verify the copy.
     #[command(
         after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nEvery node has the whole state. The backup is written on the node's host ([node] backup_dir), so copy it elsewhere afterwards."
@@ -207,20 +213,11 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Status { reading } => {
                 session.omit_alone_notice();
-                let mut reply = look(&session, reading.consistency.into()).await?;
-                // A node with a new disk knows no cluster, so ask the others.
-                while reply.cluster.is_empty() && session.skip_first() {
-                    match look(&session, reading.consistency.into()).await {
-                        Ok(other) => reply = other,
-                        Err(error) => {
-                            output::say(&format!("the other nodes do not answer: {error}"));
-                            break;
-                        }
-                    }
-                }
+                let reply = look_for_member(&mut session, reading.consistency.into()).await?;
                 own_certificate::warn(&session);
                 output::print(form, &reply, status)
             }
+            Command::Bundle(asked) => bundle::run(&mut session, form, asked).await,
             Command::Transfer { to } => {
                 let request = TransferLeaderRequest { to };
                 let reply = session.change(&request, ClusterClient::transfer_leader).await?;
@@ -256,6 +253,24 @@ pub(super) async fn look(session: &Session, consistency: i32) -> Result<StatusRe
     let request = StatusRequest { consistency };
     let reply = session.look(&request, ClusterClient::status);
     reply.await.map(with_states)
+}
+
+/// The same from the first node that is a member. A node with a new disk knows no cluster, so the session leaves it.
+pub(super) async fn look_for_member(
+    session: &mut Session,
+    consistency: i32,
+) -> Result<StatusReply, CliError> {
+    let mut reply = look(session, consistency).await?;
+    while reply.cluster.is_empty() && session.skip_first() {
+        match look(session, consistency).await {
+            Ok(other) => reply = other,
+            Err(error) => {
+                output::say(&format!("the other nodes do not answer: {error}"));
+                break;
+            }
+        }
+    }
+    Ok(reply)
 }
 
 /// Fills in each node's `state` in the reply of an older node, which sends it only as `life`.
@@ -366,7 +381,7 @@ fn upgrade(reply: &StatusReply) -> String {
     )
 }
 
-fn status(reply: &StatusReply) -> String {
+pub(super) fn status(reply: &StatusReply) -> String {
     if reply.cluster.is_empty() {
         return "this node's disk is new: it is no member of a cluster yet. If there is a cluster, let one of its \
                 members take this node in (tandem cluster join); only the very first node founds one (tandem \

@@ -10,6 +10,7 @@ mod agent_states;
 mod alone;
 mod announcement;
 mod audit;
+mod bundle;
 mod calendar;
 mod caller_files;
 mod callers;

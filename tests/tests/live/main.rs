@@ -4,6 +4,7 @@
 #![recursion_limit = "256"]
 
 mod access;
+mod bundle;
 mod callbacks;
 mod calls;
 mod channels;

@@ -188,6 +188,19 @@ impl Cluster for Api {
         Ok(Response::new(links::everywhere(&*self.core()?, self.membership.config()).await))
     }
 
+    async fn diagnose(
+        &self,
+        request: Request<api::DiagnoseRequest>,
+    ) -> Result<Response<api::Diagnosis>, Status> {
+        let node = match request.into_inner().node {
+            0 => self.membership.config().node.id,
+            node => node,
+        };
+        let diagnosis = self.support.diagnosis_of(NodeId(node)).await?;
+        self.note_done(Thing::named("diagnosis", node, []));
+        Ok(Response::new(diagnosis))
+    }
+
     async fn transfer_leader(
         &self,
         request: Request<TransferLeaderRequest>,
