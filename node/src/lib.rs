@@ -11,6 +11,7 @@ mod certificate;
 pub mod cluster;
 #[cfg(test)]
 mod damaged_files_tests;
+mod diagnosis;
 mod drills;
 pub mod edge;
 pub mod entropy;
@@ -25,15 +26,18 @@ pub mod phones;
 pub mod prompts;
 pub mod recording_folder;
 pub mod recordings;
+pub mod redact;
 mod refusals;
 pub mod relay;
 pub mod run;
 mod supervisor;
+mod support;
 pub mod telemetry;
 mod ticks;
 pub mod tls;
 pub mod trace;
 pub mod trunk_tests;
+mod warnings;
 mod web;
 
 pub use tandem_documents::{calendar, center_config, lines};

@@ -5,6 +5,7 @@
 //! the services of one subject. All of them use `read`, `change`, `paging` and `tenancy`.
 
 pub(crate) mod access;
+mod batch;
 mod center;
 mod change;
 pub mod cluster;
@@ -29,8 +30,10 @@ mod tenancy;
 mod tests;
 pub(crate) mod webhooks;
 
+pub use batch::BATCH_MAX;
 pub use center::callers::entry;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
+pub use telephony::secrets::PASSWORD_LEN_MAX;
 
 use std::{net::IpAddr, ops::Deref, sync::Arc, time::Duration};
 

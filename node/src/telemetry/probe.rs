@@ -9,11 +9,14 @@ use ::metrics::Label;
 use parking_lot::Mutex;
 use tandem_common::{
     config::TelemetryConfig,
-    telemetry::{CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
+    telemetry::{AUTHORITY_EXPIRY, CERTIFICATE_EXPIRY, Health, Page, Port, Source, StartError},
 };
 use tokio::runtime::Handle;
 
-use super::{center::Center, own};
+use super::{
+    center::{self, Center},
+    own,
+};
 use crate::{
     api::webhooks,
     cluster::{
@@ -131,6 +134,7 @@ impl Probe {
 impl Source for Probe {
     fn read(&self, page: &mut Page) {
         page.set(&CERTIFICATE_EXPIRY, &[], self.0.credentials.ends_s() as f64);
+        page.set(&AUTHORITY_EXPIRY, &[], self.0.credentials.authority_ends_s() as f64);
         let takes_calls = self.takes_calls();
         page.flag(&metrics::ACCEPTS_CALLS, &[], takes_calls.takes == Takes::Yes);
         for (reason, _) in REFUSALS {
@@ -139,6 +143,7 @@ impl Source for Probe {
         let core = self.0.membership.get().and_then(|membership| membership.core());
         let is_current = core.is_some_and(|core| {
             own::read(&core, page);
+            center::read_alone(&core, page);
             let is_current = self.0.center.lock().read(&core, page);
             if is_current {
                 webhooks::write_lags(&core, page);

@@ -4,6 +4,7 @@
 #![recursion_limit = "256"]
 
 mod access;
+mod bundle;
 mod callbacks;
 mod calls;
 mod channels;
@@ -22,6 +23,7 @@ mod keys;
 mod laboratory;
 mod losses;
 mod maintenance;
+mod many_agents;
 mod members;
 mod monitoring;
 mod numbers;

@@ -138,6 +138,7 @@ impl Cluster for Api {
         let as_of = as_of(&core, index, time);
         let is_alone = as_of.alone.is_some();
         reply.away_sites = away_sites(&core);
+        reply.warnings = self.support.warnings.all();
         reply.site_awaiting_order = crate::cluster::alone::order::site_awaiting_order(&core)
             .map(|site| site.to_string())
             .unwrap_or_default();
@@ -185,6 +186,19 @@ impl Cluster for Api {
         _: Request<api::LinksRequest>,
     ) -> Result<Response<api::LinksReply>, Status> {
         Ok(Response::new(links::everywhere(&*self.core()?, self.membership.config()).await))
+    }
+
+    async fn diagnose(
+        &self,
+        request: Request<api::DiagnoseRequest>,
+    ) -> Result<Response<api::Diagnosis>, Status> {
+        let node = match request.into_inner().node {
+            0 => self.membership.config().node.id,
+            node => node,
+        };
+        let diagnosis = self.support.diagnosis_of(NodeId(node)).await?;
+        self.note_done(Thing::named("diagnosis", node, []));
+        Ok(Response::new(diagnosis))
     }
 
     async fn transfer_leader(

@@ -101,13 +101,17 @@ async fn calls_do_not_get_out(center: &Center, prometheus: &mut Prometheus) {
     prometheus.until_quiet().await;
 }
 
-/// Both links of a site that may serve alone are cut. Each side says so until they have merged.
+/// Both links of a site that may serve alone are cut. Each side says so until they have merged, and a caller who waits
+/// there in vain is seen.
 async fn a_site_serves_alone(center: &Center, prometheus: &mut Prometheus) {
     center.run("site set lon --when-cut-off serve");
+    let caller = waits_at(center, "8001").await;
     let down = LinkSettings { state: LinkState::Down, ..LinkSettings::default() };
     [1, 2].into_iter().for_each(|far| center.lab.link(0, far, &down));
     prometheus.until_fired("TandemSiteServesAlone", r#"site="lon""#).await;
     prometheus.until_fired("TandemSiteAway", r#"site="lon""#).await;
+    prometheus.until_fired("TandemNobodyAtWork", r#"queue="night", site="lon""#).await;
+    caller.hang_up().await.unwrap();
     [1, 2].into_iter().for_each(|far| center.lab.link(0, far, &LinkSettings::default()));
     prometheus.until_quiet().await;
     center.run("site set lon --when-cut-off refuse");
@@ -324,6 +328,12 @@ async fn a_relay_has_no_certificate(center: &mut Center, prometheus: &mut Promet
 
     fs::write(&file, for_a_week(center, "mil-1")).unwrap();
     prometheus.until_fired("TandemCertificateEndsSoon", &relay).await;
+    let is_warned = async || {
+        Ok(center
+            .text(&["cluster", "status"])
+            .contains("certificate of the relay of node mil-1 ends"))
+    };
+    center.lab.cluster.until("the status names the certificate", is_warned).await.unwrap();
     fs::write(&file, own).unwrap();
     center.lab.cluster.stop_relay(2).await.unwrap();
 }
