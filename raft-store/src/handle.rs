@@ -145,7 +145,17 @@ impl<M: Machine> StoreHandle<M> {
         self.parts.queue.call(0, |done| Op::Fence { done }).await
     }
 
-    /// The same for history alone, so that [`Self::history_page`] sees it: live rows stay where they are, however
+    /// Returns when a power loss can no longer take back anything that was applied so far.
+    ///
+    /// # Errors
+    /// As for [`Self::settle`].
+    pub async fn sync_applied(&self) -> Result<(), StoreError> {
+        self.settle().await?;
+        // All families share one write-ahead log, and an import syncs it.
+        self.history_import(Vec::new()).await
+    }
+
+    /// As [`Self::settle`] for history alone, so that [`Self::history_page`] sees it: live rows stay where they are, however
     /// often somebody reads.
     ///
     /// # Errors

@@ -38,6 +38,8 @@ const KEPT: &[(&str, &str)] = &[
         include_str!("../plans/rescuers-take-the-callers-place.json"),
     ),
     ("agent-hung-up-under-old-rules", include_str!("../plans/agent-hung-up-under-old-rules.json")),
+    ("power-loss-just-after-a-merge", include_str!("../plans/power-loss-just-after-a-merge.json")),
+    ("ending-leg-meets-a-fence", include_str!("../plans/ending-leg-meets-a-fence.json")),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     (
         "lone-site-leaves-a-pause-to-a-supervisor",

@@ -6,8 +6,12 @@
 use std::time::Instant;
 
 use tandem_cluster::{
-    alone::Contested, calls::leg::LegRole, command::LegEnd, ids::LegId,
-    limits::CSEQ_LEFT_TO_A_SITE, view::LegView,
+    alone::Contested,
+    calls::leg::{LegPhase, LegRole},
+    command::LegEnd,
+    ids::LegId,
+    limits::CSEQ_LEFT_TO_A_SITE,
+    view::LegView,
 };
 use tandem_sip::message::StatusCode;
 
@@ -24,6 +28,14 @@ use crate::{
 impl Leg {
     fn contested(&self) -> Option<Contested> {
         self.view.as_ref()?.contested
+    }
+
+    pub(super) fn is_ending_in_the_log(&self) -> bool {
+        !self.is_local()
+            && self
+                .view
+                .as_ref()
+                .is_some_and(|view| matches!(view.leg.phase, LegPhase::Ending { .. }))
     }
 
     fn is_heard(&self) -> bool {

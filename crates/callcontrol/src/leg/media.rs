@@ -168,6 +168,8 @@ impl Core {
                 self.unexpected(leg.id, "the relay refuses a description as invalid")
             }
             MediaReply::Removed => {}
+            // A lone site may have hung it up. No merge asks again for a leg that is ending, so its row would stay for ever.
+            MediaReply::Fenced if leg.is_ending_in_the_log() => self.ended(leg, LegEnd::PeerSilent),
             // The relay has seen a higher epoch: another node acts for this leg.
             MediaReply::Fenced if self.side == Side::Cluster || leg.is_local() => {
                 leg.ownership = Ownership::Lost

@@ -36,7 +36,8 @@ pub enum MergeOrder {
     CatchUp,
     /// Open the copy again, because the merge has broken off.
     Reopen,
-    /// Remove the journal and the copy. The cluster has everything.
+    /// Sync the replica, and then remove the journal and the copy. The cluster has everything. After a power loss, a replica
+    /// from before the merge would make a copy that hangs up the calls which the merge has brought back.
     Finish,
 }
 

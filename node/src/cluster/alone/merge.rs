@@ -85,6 +85,7 @@ impl Serving {
     }
 
     async fn finish(&self) -> Result<(), Exit> {
+        self.core.store.sync_applied().await.map_err(failed)?;
         let (core, journal) = (Arc::clone(&self.core), Arc::clone(&self.journal));
         let copy = aside(move || {
             journal.remove().map_err(failed)?;

@@ -41,7 +41,7 @@ impl Disk {
         }
     }
 
-    fn sync(&mut self) {
+    pub fn sync(&mut self) {
         for (index, changes) in std::mem::take(&mut self.behind) {
             for change in changes {
                 match change.value {

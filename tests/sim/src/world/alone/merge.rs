@@ -114,6 +114,7 @@ impl World {
     }
 
     fn end_stint(&mut self, node: u64) -> Option<()> {
+        self.node_mut(node).disk.sync();
         self.node_mut(node).journal = None;
         self.checks.alone.merged(node);
         let process = self.process_mut(node)?;
