@@ -24,13 +24,17 @@ export interface JoinReply { node: number; name: string; voters: number; site: s
 export interface SetRoleRequest { node: number; role: ("ROLE_VOTER" | "ROLE_LEARNER"); }
 export interface SetRoleReply { node: number; voters: number; }
 export interface StatusRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
-export interface StatusReply { cluster: string; as_of?: AsOf; term: number; last_log_index: number; digest: string; nodes: Node[]; totals?: QueueTotals; version: string; machine_version: number; quorum?: Quorum; elections?: Elections; clock_offset_ms: number; away_sites: AwaySite[]; site_awaiting_order: string; }
+export interface StatusReply { cluster: string; as_of?: AsOf; term: number; last_log_index: number; digest: string; nodes: Node[]; totals?: QueueTotals; version: string; machine_version: number; quorum?: Quorum; elections?: Elections; clock_offset_ms: number; away_sites: AwaySite[]; site_awaiting_order: string; upgrade_is_held: boolean; warnings: Warning[]; }
+export interface Warning { kind: string; node: string; message: string; }
 export interface Elections { min_ms: number; max_ms: number; farthest_us: number; }
 export interface Quorum { voters: number; majority: number; up: number; spare: number; regions_needed: string[]; cut_off: boolean; changing: boolean; }
 export interface Node { id: number; name: string; site: string; region: string; life: string; epoch: number; role: string; matched: number; cluster_address: string; api_address: string; sip: string[]; relay: string; legs: number; fitness?: Fitness; round_trip_us: number; supports: number; copy?: Copy; takes_calls: string; takes_calls_why: string; state: string; }
 export interface Copy { sent_bytes: number; total_bytes: number; }
 export interface Fitness { sync_us: number; late_us: number; free_bytes: number; total_bytes: number; }
 export interface QueueTotals { waiting: number; unconfirmed: number; offered: number; connected: number; agents_ready: number; agents_logged_in: number; longest_wait_ms: number; }
+export interface DiagnoseRequest { node: number; }
+export interface Diagnosis { version: string; parts: DiagnosisPart[]; missing: string[]; }
+export interface DiagnosisPart { title: string; text: string; }
 export interface LinksRequest { }
 export interface LinksReply { nodes: NodeLink[]; relays: RelayLink[]; }
 export interface NodeLink { from: string; to: string; round_trip_us?: number; }
@@ -43,8 +47,11 @@ export interface TransferLeaderRequest { to: number; }
 export interface TransferLeaderReply { leader: number; }
 export interface ResealRequest { key_check: string; }
 export interface ResealReply { resealed: number; unchanged: number; unreadable: number; }
+export interface UpgradeRequest { }
+export interface UpgradeReply { machine_version: number; nodes: NodeUpgrade[]; }
+export interface NodeUpgrade { node: number; name: string; state: string; program_supports: number; }
 export interface BackupRequest { name: string; }
-export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; }
+export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; storages: string[]; }
 export interface WatchCenterRequest { tenant: string; all_queues: boolean; }
 export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; away_sites: AwaySite[]; }
 export interface Load { queue: string; state: string; trouble: string; waiting: number; waiting_since_ms?: number; talking: number; callbacks: number; agents_ready: number; agents_logged_in: number; answer_within_ms: number; offered: number; answered: number; abandoned: number; service_level_ppm?: number; speed_of_answer_ms?: number; queues: number; queues_late: number; queues_unstaffed: number; ringing: number; }
@@ -105,7 +112,7 @@ export interface ReadSheetRequest { file: string; ignored_columns: string[]; ten
 export interface Sheet { problems: ConfigProblem[]; parts: SheetPart[]; unchanged: number; base_version: number; }
 export interface SheetPart { document: string; lines: Record<string, number>; }
 export interface ListAgentsReply { as_of?: AsOf; agents: Agent[]; next_page_token: string; }
-export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; }
+export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; has_password?: boolean; }
 export interface Channels { channels: string[]; }
 export interface AtHand { contact: string; channel: string; offered: boolean; }
 export interface ServiceAbroad { queues: string[]; skills: Record<string, number>; }
@@ -114,6 +121,8 @@ export interface Tally { contacts: number; talk_ms: number; wrap_up_ms: number; 
 export interface PutAgentRequest { name: string; site: string; skills: Record<string, number>; queues: string[]; password: string; idempotency_key: string; tiers: Record<string, Tier>; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; tenant: string; capacity: Record<string, number>; beside: Record<string, Channels>; interruptible_by: Record<string, Channels>; settings: Record<string, string>; }
 export interface SetPasswordRequest { name: string; password: string; idempotency_key: string; tenant: string; }
 export interface SetPasswordReply { }
+export interface SetPasswordsRequest { passwords: NamedPassword[]; tenant: string; }
+export interface NamedPassword { name: string; password: string; }
 export interface SetPinRequest { name: string; pin: string; idempotency_key: string; tenant: string; }
 export interface RemoveAgentRequest { name: string; idempotency_key: string; tenant: string; }
 export interface LogInRequest { name: string; ready: boolean; reason: string; idempotency_key: string; tenant: string; }
@@ -123,6 +132,9 @@ export interface SetNotReadyRequest { name: string; reason: string; idempotency_
 export interface ExtendWrapUpRequest { name: string; by_ms: number; idempotency_key: string; tenant: string; }
 export interface ReleaseRequest { name: string; ready: boolean; reason: string; idempotency_key: string; tenant: string; }
 export interface AgentStateReply { after_contact: boolean; }
+export interface SetAgentStatesRequest { names: string[]; change: string; reason: string; tenant: string; }
+export interface BatchReply { results: BatchResult[]; }
+export interface BatchResult { refusal: string; after_contact: boolean; }
 export interface ListTrunksRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
 export interface ListTrunksReply { as_of?: AsOf; trunks: Trunk[]; }
 export interface Trunk { name: string; settings: Record<string, string>; calls: number; has_password: boolean; registration: string; registration_status: number; registrar: string; reached_by: string[]; unreached_by: string[]; }
@@ -148,7 +160,7 @@ export interface EraseCallerRequest { caller: string; idempotency_key: string; t
 export interface EraseCallerReply { lists: string[]; tenant: string; had_records?: boolean; }
 export interface ListErasuresRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListErasuresReply { as_of?: AsOf; erasures: Erasure[]; }
-export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; }
+export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; storages_behind: string[]; }
 export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; oversight?: Oversight; direction: string; }
 export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
 export interface TrailMark { at_ms: number; kind: string; text: string; }
@@ -373,14 +385,24 @@ export interface Oversight { recording: string; pause_left_ms?: number; collecti
 export interface Supervision { supervisor: string; mode: string; ringing: boolean; }
 export interface CollectDigitsRequest { id: string; flow: string; idempotency_key: string; tenant: string; }
 export interface SuperviseRequest { id: string; supervisor: string; mode: string; idempotency_key: string; tenant: string; }
-export interface Recording { contact: string; state: string; queue: string; agents: string[]; caller: string; called: string; began_utc_ms: number; length_ms: number; expires_utc_ms: number; held: boolean; caller_was_told: boolean; sites: string[]; short_of_copies: boolean; marks: RecordingMark[]; }
+export interface Recording { contact: string; state: string; queue: string; agents: string[]; caller: string; called: string; began_utc_ms: number; length_ms: number; expires_utc_ms: number; held: boolean; caller_was_told: boolean; sites: string[]; short_of_copies: boolean; marks: RecordingMark[]; storage: string; }
 export interface RecordingMark { kind: string; from_ms: number; to_ms: number; name: string; }
 export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; }
 export interface ListRecordingsReply { as_of?: AsOf; recordings: Recording[]; next_page_token: string; incomplete: boolean; }
 export interface RecordingAudio { recording?: Recording; audio: string; }
 export interface EraseRecordingRequest { id: string; from_ms?: number; to_ms?: number; idempotency_key: string; tenant: string; }
-export interface EraseRecordingReply { recording?: Recording; sites_behind: string[]; }
+export interface EraseRecordingReply { recording?: Recording; sites_behind: string[]; storage_behind: string; }
 export interface HoldRecordingRequest { id: string; lift: boolean; idempotency_key: string; tenant: string; }
+export interface Storage { name: string; endpoint: string; region: string; bucket: string; prefix: string; addressing: string; key_id: string; site: string; takes: string; read_only: boolean; waiting: number; oldest_wait_ms: number; missing: number; problem: string; }
+export interface ListStoragesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ListStoragesReply { as_of?: AsOf; storages: Storage[]; }
+export interface PutStorageRequest { name: string; endpoint?: string; region?: string; bucket?: string; prefix?: string; addressing?: string; key_id?: string; secret_key?: string; site?: string; takes?: string; take_over: boolean; }
+export interface TestStorageRequest { name: string; }
+export interface TestStorageReply { nodes: StorageTrial[]; }
+export interface StorageTrial { node: string; checks: StorageCheck[]; }
+export interface StorageCheck { what: string; took_ms: number; failure: string; }
+export interface RemoveStorageRequest { name: string; forget: boolean; }
+export interface RemoveStorageReply { }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -392,8 +414,10 @@ export interface Calls {
   "Agents.Remove": [RemoveAgentRequest, PutReply];
   "Agents.SetNotReady": [SetNotReadyRequest, AgentStateReply];
   "Agents.SetPassword": [SetPasswordRequest, SetPasswordReply];
+  "Agents.SetPasswords": [SetPasswordsRequest, BatchReply];
   "Agents.SetPin": [SetPinRequest, SetPasswordReply];
   "Agents.SetReady": [SetReadyRequest, AgentStateReply];
+  "Agents.SetStates": [SetAgentStatesRequest, BatchReply];
   "Audit.List": [ListAuditRequest, ListAuditReply];
   "Calendars.List": [ListCalendarsRequest, ListCalendarsReply];
   "Calendars.Put": [PutCalendarRequest, PutCalendarReply];
@@ -407,7 +431,10 @@ export interface Calls {
   "Callers.UnloadRegister": [UnloadRegisterRequest, PutReply];
   "Center.Watch": [WatchCenterRequest, CenterUpdate];
   "Cluster.Backup": [BackupRequest, BackupReply];
+  "Cluster.Diagnose": [DiagnoseRequest, Diagnosis];
   "Cluster.Drain": [DrainRequest, DrainReply];
+  "Cluster.FinishUpgrade": [UpgradeRequest, UpgradeReply];
+  "Cluster.HoldUpgrade": [UpgradeRequest, UpgradeReply];
   "Cluster.Init": [InitRequest, InitReply];
   "Cluster.Join": [JoinRequest, JoinReply];
   "Cluster.Links": [LinksRequest, LinksReply];
@@ -483,6 +510,7 @@ export interface Calls {
   "Phones.Remove": [RemovePhoneRequest, PutReply];
   "Phones.Seat": [SeatRequest, SeatReply];
   "Phones.SetPassword": [SetPasswordRequest, SetPasswordReply];
+  "Phones.SetPasswords": [SetPasswordsRequest, BatchReply];
   "Prompts.Get": [GetPromptRequest, GetPromptReply];
   "Prompts.List": [ListPromptsRequest, ListPromptsReply];
   "Prompts.Put": [PutPromptRequest, Prompt];
@@ -534,6 +562,10 @@ export interface Calls {
   "Statistics.Ratings": [SumsRequest, RatingSumsReply];
   "Statistics.Report": [ReportRequest, IntervalsReply];
   "Statistics.Steps": [SumsRequest, StepSumsReply];
+  "Storages.List": [ListStoragesRequest, ListStoragesReply];
+  "Storages.Put": [PutStorageRequest, Storage];
+  "Storages.Remove": [RemoveStorageRequest, RemoveStorageReply];
+  "Storages.Test": [TestStorageRequest, TestStorageReply];
   "Tenants.List": [ListTenantsRequest, ListTenantsReply];
   "Tenants.Put": [PutTenantRequest, PutTenantReply];
   "Tenants.Remove": [RemoveTenantRequest, RemoveTenantReply];

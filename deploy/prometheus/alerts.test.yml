@@ -660,6 +660,26 @@ tests:
               runbook: docs/alerts/TandemRecordingsAtRisk.md
       - { eval_time: 15m, alertname: TandemRecordingsAtRisk, exp_alerts: [] }
 
+  - name: one storage fails for a quarter of an hour, and another is too slow
+    interval: 1m
+    input_series:
+      - { series: 'tandem_storage_failing{node="lon-1", storage="main"}', values: 1x14 0x5 }
+      - { series: 'tandem_storage_oldest_wait_seconds{node="lon-1", storage="far"}', values: 3700x14 5x5 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: TandemStorageBehind, exp_alerts: [] }
+      - eval_time: 12m
+        alertname: TandemStorageBehind
+        exp_alerts:
+          - exp_labels: { severity: warning, storage: main }
+            exp_annotations:
+              summary: The storage main fails, or recordings have waited an hour for it.
+              runbook: docs/alerts/TandemStorageBehind.md
+          - exp_labels: { severity: warning, storage: far }
+            exp_annotations:
+              summary: The storage far fails, or recordings have waited an hour for it.
+              runbook: docs/alerts/TandemStorageBehind.md
+      - { eval_time: 17m, alertname: TandemStorageBehind, exp_alerts: [] }
+
   - name: a certificate has fourteen days left after twenty minutes, and is renewed
     interval: 1m
     input_series:

@@ -331,6 +331,17 @@ groups:
           summary: Node {{ $labels.node }} cannot store recordings, or has the only copy of some.
           runbook: docs/alerts/TandemRecordingsAtRisk.md
 
+      - alert: TandemStorageBehind
+        expr: |
+          max by (storage) (tandem_storage_failing) > 0
+          or max by (storage) (tandem_storage_oldest_wait_seconds) > 3600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The storage {{ $labels.storage }} fails, or recordings have waited an hour for it.
+          runbook: docs/alerts/TandemStorageBehind.md
+
       - alert: TandemBackupOverdue
         expr: |
           max by (node, site) (

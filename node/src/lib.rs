@@ -7,6 +7,7 @@ mod access;
 pub mod api;
 mod background;
 mod backups;
+pub mod bucket;
 mod certificate;
 pub mod cluster;
 #[cfg(test)]

@@ -11,7 +11,7 @@ const TAKEOVERS: &[f64] = &[0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
 /// Everything that a node serves.
 pub const GROUPS: &[Group] = &[
     QUEUES, PROMISES, SITES, VOICEMAIL, RECORDINGS, OUTGOING, TRUNKS, WEBHOOKS, DRILLS, MEMBERS,
-    NODE, TESTS, API, CONSENSUS, DISK, SIP, PROCESS,
+    NODE, TESTS, API, CONSENSUS, DISK, STORAGES, SIP, PROCESS,
 ];
 
 // Fifteen series for each queue on each node: one more takes 1,000 queues on three nodes to the limit of 50,000.
@@ -169,6 +169,7 @@ declare!(CONSENSUS, "Consensus", Process {
     FOLLOWER_LAG: Gauge "tandem_raft_follower_lag_entries" [peer] "On the leader: its last entry - the last one that the node named peer has confirmed to it; the whole log for a node that it has never heard.";
     PEER_ROUND_TRIP: Gauge "tandem_raft_round_trip_seconds" [peer] "The round trip to the node named peer, as last measured.";
     ENTRIES: Counter "tandem_raft_entries_total" [] "Entries written to this node's log.";
+    UPGRADE_HELD: Gauge "tandem_upgrade_held" [] "1 while this node holds the machine version, so that nodes can go back to the release before.";
     SNAPSHOTS: Counter "tandem_raft_snapshots_total" [action] "Snapshots: built here, or installed from the leader.";
 });
 
@@ -188,6 +189,13 @@ declare!(DISK, "Disk and backups", Process {
     BACKUP_INTERVAL: Gauge "tandem_backup_interval_seconds" [] "The setting every_hours; absent without scheduled backups, as the next two.";
     BACKUP_LAST: Gauge "tandem_backup_last_success_timestamp_seconds" [] "When the newest scheduled backup was begun, as Unix time; 0 while there is none.";
     BACKUP_FAILURES: Counter "tandem_backup_failures_total" [] "Scheduled backups that were not made, or whose predecessors could not be removed.";
+});
+
+declare!(STORAGES, "Storages", Process {
+    STORAGE_WAITING: Gauge "tandem_storage_waiting" [storage] "Recordings that wait to be sent, changed or deleted there, and erasures of callers that wait to be noted. Every node counts those of all nodes.";
+    STORAGE_OLDEST_WAIT: Gauge "tandem_storage_oldest_wait_seconds" [storage] "Now - when this node noticed the recording that has waited longest.";
+    STORAGE_FAILING: Gauge "tandem_storage_failing" [storage] "1 while this node has a problem with the storage, which tandem storage list names.";
+    STORAGE_MISSING: Gauge "tandem_storage_missing_recordings" [storage] "Recordings whose objects this node has found to be gone.";
 });
 
 declare!(SIP, "SIP", Process {

@@ -127,6 +127,14 @@ impl Client {
         Self::trusting(authorities.into(), proxy, &config.ask.no_proxy)
     }
 
+    /// For a command that has no node's settings. It uses no proxy.
+    ///
+    /// # Errors
+    /// [`Exit::Security`] when the file holds no certificates.
+    pub fn without_node(ca_file: Option<&Path>) -> Result<Self, Exit> {
+        Self::trusting(authorities("storage", ca_file)?.into(), None, &[])
+    }
+
     pub(crate) fn trusting(
         authorities: Arc<RootCertStore>,
         proxy: Option<Url>,

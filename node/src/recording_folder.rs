@@ -57,6 +57,27 @@ impl Kind {
 #[derive(Debug, Clone)]
 pub struct Folder(pub(crate) PathBuf);
 
+/// The files of calls in one subfolder. A sweep reads it once, instead of asking for each file.
+#[derive(Debug, Default)]
+pub(crate) struct Listing {
+    number: Option<u64>,
+    pub(crate) audio: BTreeSet<ContactId>,
+    pub(crate) erased: BTreeSet<ContactId>,
+}
+
+impl Listing {
+    /// Reads the subfolder of this contact, unless it is the present one. One that cannot be read has no files.
+    pub(crate) fn move_to(&mut self, folder: &Folder, contact: ContactId) {
+        let number = contact.ordinal.0 / ORDINALS_PER_FOLDER;
+        if self.number.replace(number) != Some(number) {
+            let path = folder.subfolder(Kind::Call, number);
+            self.audio = folder.contacts(Kind::Call, number).unwrap_or_default();
+            self.erased =
+                names(&path, |name| name.strip_suffix(".erased")?.parse().ok()).unwrap_or_default();
+        }
+    }
+}
+
 /// A file or folder that is not there is no error.
 pub(crate) fn if_present<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {

@@ -157,7 +157,8 @@ where
     relay::start(Arc::clone(&config), file, &peers).await?;
     let membership = Membership::begin(Arc::clone(&config), peers.clone()).await?;
     let failed = watch::Sender::new(None);
-    let recordings = recordings::Store::start(Arc::clone(&membership), key.clone());
+    let recordings =
+        recordings::Store::start(Arc::clone(&membership), key.clone(), outbound.clone());
     let drills = Drills::start(Arc::clone(&membership), key, fault);
     let support = Support::start(Arc::clone(&membership), peers, tls.clone());
     serve_peers(&membership, &drills, &recordings, &support, &tls, cluster, &failed);
@@ -193,6 +194,7 @@ where
     );
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));
+    tokio::spawn(backups::sending::keep(Arc::clone(&membership), Arc::clone(&recordings)));
     tokio::spawn(backups::keep(Arc::clone(&membership), recordings));
     if let Some(probe) = probe {
         tokio::spawn(probe.follow(Arc::clone(&membership)));

@@ -1,5 +1,5 @@
-//! Other people's programs that the tests put beside ours, and that Debian 12 has no package of. They come from PyPI
-//! and npm, into the cache that is kept between clones.
+//! Other people's programs that the tests put beside ours, and that Debian 12 has no package of. They come from PyPI,
+//! npm and conda-forge, into the cache that is kept between clones.
 
 use std::{fs, os::unix::fs::symlink, path::Path, process::Command};
 
@@ -25,6 +25,22 @@ const NODE: &[&str] = &[
     "preact@11.3.0",
     "htm@3.1.1",
 ];
+
+/// An S3 server, for the long tests of storages.
+const SEAWEEDFS: &[&str] = &["seaweedfs=4.18"];
+
+/// Installs the servers of the long tests.
+pub(crate) fn install_servers() -> Result<(), Failure> {
+    keep(&run::cache_dir()?.join("seaweedfs"), SEAWEEDFS, |folder| {
+        // micromamba takes no folder that it has not made itself.
+        fs::remove_dir(folder)
+            .map_err(|error| Failure::new(format!("{}: {error}", folder.display())))?;
+        let create = ["create", "--quiet", "--yes", "--channel", "conda-forge", "--prefix"];
+        run::check(Command::new("micromamba").args(create).arg(folder).args(SEAWEEDFS)).map_err(|why| {
+            Failure::new(format!("the tests of storages need SeaweedFS from conda-forge, so install micromamba ({})", why.message))
+        })
+    })
+}
 
 /// Installs what is missing, or is there in another version.
 pub(crate) fn install() -> Result<(), Failure> {

@@ -58,6 +58,15 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Programs],
     },
     Package {
+        name: "libopus-dev",
+        present: || {
+            Path::new("/usr/lib/x86_64-linux-gnu/libopus.so").exists()
+                || Path::new("/usr/lib/aarch64-linux-gnu/libopus.so").exists()
+        },
+        why: "makes recordings compact",
+        wanted: &[For::Programs],
+    },
+    Package {
         name: "sip-tester",
         present: || program("sipp"),
         why: "SIPp plays callers and agents in the tests",

@@ -60,6 +60,9 @@ random_id!(
     /// Drawn when a data directory is created. A node id is valid only with its original disk (D1).
     DiskId, "disk_");
 random_id!(
+    /// Drawn when a place in a bucket is first used. It stays with the objects if they are copied elsewhere.
+    StorageId, "storage_");
+random_id!(
     /// Made for every registration of a node, so that its repetition is recognised: a node
     /// whose epoch was ended registers anew in the same process. See [`BootId::after`].
     BootId, "boot_");

@@ -303,6 +303,14 @@ pub const SCENES_MAX: usize = 200;
 /// At the limit: the last one reaches to the end of all later ones.
 pub const STRETCHES_MAX: usize = 100;
 
+/// Storages of one cluster.
+/// At the limit: refused.
+pub const STORAGES_MAX: usize = 16;
+
+/// Erasures of callers that wait to be noted in storages.
+/// At the limit: further erasures are refused, until the storage is back or removed.
+pub const UNSENT_ERASURES_MAX: usize = 100_000;
+
 /// Recordings that one command reports as stored.
 pub const STORED_PER_COMMAND_MAX: usize = 32;
 

@@ -64,6 +64,7 @@ use crate::{
     recording::{
         RecordedDay, Recording, UnfitStore,
         monitoring::{CallMonitoring, Supervisor},
+        storage::{Storage, UnsentErasure},
     },
     schedule::Schedule,
     visits::{Announcement, RecordedPart, StoredMessage, Visit, VisitInterval},
@@ -232,6 +233,8 @@ machine_tables! {
             webhook_headers: WebhookHeader { alone: Read, erasure: NoCaller, index: Plain, call: None },
             leg_streams: LegStreams { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
             encrypted_test_calls: EncryptedTestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            storages: Storage { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            unsent_erasures: UnsentErasure { alone: LeftOut, erasure: Passing, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

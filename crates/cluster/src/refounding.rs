@@ -7,6 +7,7 @@
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Readiness},
     entity::{Agent, Contact, EndReason, LoginState},
+    time::{Millis, UtcMillis},
 };
 
 use crate::{
@@ -84,6 +85,14 @@ impl Machine {
         self.keep_former_clock(clock_said);
         self.seal_refounded();
         Ok(self)
+    }
+
+    /// Notes in the storages where the new cluster begins. Two clusters that are founded on one backup must not give the
+    /// same ids to their recordings, so the ids depend on the present time. Call it before [`Self::refounded`].
+    pub fn refound_storages(&mut self, utc: UtcMillis) {
+        let age = self.queue.utc().map_or(0, |then| utc.0.saturating_sub(then.0));
+        self.note_refounding_in_storages();
+        self.skip_ordinals_in_storages(Millis(age));
     }
 
     /// Takes over who was in a call when a later state of the same cluster was written, to hang up: this state, a backup,

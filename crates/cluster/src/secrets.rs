@@ -18,6 +18,7 @@ use crate::{
     command::{Outcome, Rejection, Reply},
     ids::TenantId,
     machine::Machine,
+    recording::storage::{Storage, StorageSettings},
     seal::Sealed,
 };
 
@@ -121,6 +122,20 @@ impl Secretive for WebhookHeader {
     }
 }
 
+impl Secretive for Storage {
+    fn secrets(&self) -> impl Iterator<Item = &Sealed> {
+        [&self.settings.secret_key].into_iter()
+    }
+
+    fn secrets_mut(&mut self) -> impl Iterator<Item = &mut Sealed> {
+        [&mut self.settings.secret_key].into_iter()
+    }
+
+    fn context(&self, _: &Sealed, _: &Machine) -> Option<Vec<u8>> {
+        Some(StorageSettings::secret_context(&self.settings.name))
+    }
+}
+
 fn listed<R: Secretive>(table: &Table<R>, machine: &Machine) -> Vec<(Vec<u8>, Sealed)> {
     let all = table.iter().flat_map(|row| row.secrets().map(move |secret| (row, secret)));
     all.filter_map(|(row, secret)| Some((row.context(secret, machine)?, secret.clone()))).collect()
@@ -151,6 +166,7 @@ impl Machine {
             listed(self.allowed_hosts(), self),
             listed(self.webhooks(), self),
             listed(self.webhook_headers(), self),
+            listed(self.storages(), self),
         ]
         .concat()
     }
@@ -162,6 +178,7 @@ impl Machine {
         let new = all.iter().map(|one| (one.nonce_before, &one.sealed)).collect();
         self.reseal_phones_and_trunks(&new);
         self.reseal_access(&new);
+        self.reseal_storages(&new);
         Ok(Reply::Done)
     }
 }

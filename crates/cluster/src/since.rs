@@ -12,7 +12,7 @@ use tandem_routing::{
         EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE,
         HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LOOPS_SINCE, MESSAGES_SINCE,
         NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE,
-        RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STREAMS_SINCE,
+        RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE,
         SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
@@ -35,6 +35,7 @@ use crate::{
     recording::{
         RecordingCommand, Unfit,
         monitoring::{Mode, SupervisorRequest},
+        storage::StorageCommand,
     },
     schedule::ScheduleCommand,
     visits::VisitEvent,
@@ -229,6 +230,14 @@ impl Command {
                 | RecordingCommand::Hold { .. }
                 | RecordingCommand::LiftHold { .. }
                 | RecordingCommand::Erase { .. } => RECORDING_SINCE,
+                RecordingCommand::Storage(ref command) => match **command {
+                    StorageCommand::Put(_)
+                    | StorageCommand::Remove { .. }
+                    | StorageCommand::Report { .. }
+                    | StorageCommand::ReportErasureSent { .. }
+                    | StorageCommand::SkipOrdinals(_)
+                    | StorageCommand::RepeatErasure { .. } => STORAGE_SINCE,
+                },
             },
             Self::Supervise {
                 ask:

@@ -45,6 +45,7 @@ clients! {
     sites_client::SitesClient,
     skills_client::SkillsClient,
     statistics_client::StatisticsClient,
+    storages_client::StoragesClient,
     tenants_client::TenantsClient,
     tokens_client::TokensClient,
     trunks_client::TrunksClient,

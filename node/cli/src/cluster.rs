@@ -39,6 +39,7 @@ pub(super) struct Arguments {
 enum Command {
     Certs(certs::Arguments),
     Key(certs::key::Arguments),
+    Upgrade(crate::upgrade::Arguments),
     /// Create a new cluster on a running node whose data directory is new.
     #[command(
         after_help = "Example:\n  tandem cluster init --node 192.0.2.10:7200\n\nRun this once per cluster. Add further nodes with `join`: `init` on another node would create a second cluster."
@@ -86,7 +87,7 @@ enum Command {
     Bundle(bundle::Arguments),
     /// Back up a running node's state to its backup folder, and verify the copy.
     #[command(
-        after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nEvery node has the whole state. The backup is written on the node's host ([node] backup_dir), so copy it elsewhere afterwards."
+        after_help = "Examples:\n  tandem cluster backup\n  tandem cluster backup monday --node 192.0.2.10:7200\n\nEvery node has the whole state. The backup is written on the node's host ([node] backup_dir), so copy it elsewhere afterwards, unless a storage takes backups."
     )]
     Backup {
         /// Name of the backup's folder [default: the current time].
@@ -173,12 +174,20 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
                     )));
                 }
                 output::print(form, &reply, |reply| {
+                    let sent = reply
+                        .storages
+                        .iter()
+                        .map(|name| format!("\nit is being sent to the storage {name}"));
                     format!(
-                        "node {} has a checked backup up to entry {} in {}",
-                        reply.node, reply.index, reply.directory
+                        "node {} has a checked backup up to entry {} in {}{}",
+                        reply.node,
+                        reply.index,
+                        reply.directory,
+                        sent.collect::<String>()
                     )
                 })
             }
+            Command::Upgrade(asked) => crate::upgrade::run(&session, form, asked).await,
             Command::Drain(asked) => draining::drain(&session, form, asked).await,
             Command::Serve { number } => draining::serve(&session, form, number).await,
             Command::Join(asked) => joining::join(&session, form, asked).await,
@@ -365,6 +374,12 @@ fn takes_calls(node: &Node) -> String {
 
 /// What an upgrade waits for: new rules begin when every node's program knows them.
 fn upgrade(reply: &StatusReply) -> String {
+    if reply.upgrade_is_held {
+        return format!(
+            "the upgrade is held at machine version {}, until `tandem cluster upgrade finish`\n",
+            reply.machine_version
+        );
+    }
     let members = || reply.nodes.iter().filter(|node| node.state != "removed");
     let newest = members().map(|node| node.supports).max().unwrap_or_default();
     if newest <= reply.machine_version {

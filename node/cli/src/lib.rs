@@ -60,6 +60,7 @@ mod site;
 mod skill;
 mod stats;
 mod stats_cells;
+mod storage;
 mod supervise;
 mod tenant;
 mod tls;
@@ -67,6 +68,7 @@ mod token;
 mod top;
 mod trace;
 mod trunk;
+mod upgrade;
 mod user;
 mod voicemail;
 mod warnings;
@@ -142,6 +144,8 @@ enum Command {
     Dial(dial::Arguments),
     /// Find, export, hold and erase the recordings of calls, and pause one that runs.
     Recording(recording::Arguments),
+    /// Keep recordings and backups in the bucket of an S3-compatible server.
+    Storage(storage::Arguments),
     /// Let a supervisor listen to a call, whisper to its agent, join it or take it over.
     Supervise(supervise::Arguments),
     /// Explain why a contact went to its agent and not to another, or why it still waits.
@@ -322,6 +326,7 @@ pub fn run(arguments: Arguments) -> u8 {
             return report(node_command(&node).map_err(|exit| (exit.code(), exit)));
         }
         Command::Cluster(arguments) => cluster::run(arguments),
+        Command::Storage(arguments) => storage::run(arguments),
         Command::Site(arguments) => site::run(arguments),
         Command::Queue(arguments) => queue::run(arguments),
         Command::Flow(arguments) => flow::run(arguments),

@@ -16,7 +16,7 @@ use super::{
     output::{self, duration},
 };
 use tandem_node::{
-    cluster::{replica::Replica, server::refound},
+    cluster::{replica::Replica, server::refound, upgrade::carry_hold},
     node_config::{self, Config},
 };
 
@@ -392,6 +392,8 @@ fn found(
     }
     let (cluster, begins) =
         refound(stopped, &config, calls, later.as_ref()).map_err(CliError::Refused)?;
+    // The directory of a node knows better than a backup whether the hold has ended.
+    carry_hold(calls_of.unwrap_or(from), &data_dir).map_err(|error| CliError::Local(format!("the cluster is founded, but a hold of its upgrade was not taken over ({error}); to keep it, run `touch {}/upgrade-hold` before you start the node", data_dir.display())))?;
     for directory in calls_of.into_iter().chain([from]) {
         tandem_node::recording_folder::Folder::of(&config.node).take_from(directory).map_err(|error| CliError::Local(format!("the cluster is founded, but the recordings and voicemail of {} were not taken over ({error}); copy its folder `recordings` by hand before you start the node", directory.display())))?;
     }

@@ -120,8 +120,22 @@ pub(super) async fn run(
     };
     let mut done = Done { passwords: 0 };
     let mut refusals = Vec::new();
-    for batch in passwords.chunks(BATCH_MAX) {
-        let reply = holders.set(session, batch).await.inspect_err(|_| {
+    for (index, batch) in passwords.chunks(BATCH_MAX).enumerate() {
+        let reply = holders.set(session, batch).await;
+        let has_set_none =
+            index == 0 && matches!(reply, Err(CliError::Security(_) | CliError::Refused(_)));
+        if has_set_none && arguments.generate.is_some() {
+            std::fs::remove_file(file).map_err(|error| {
+                CliError::Local(format!(
+                    "no password was set, and {} cannot be removed: {error}",
+                    file.display()
+                ))
+            })?;
+        }
+        let reply = reply.inspect_err(|_| {
+            if has_set_none {
+                return;
+            }
             output::say(&format!(
                 "at least {} of {} passwords are set; keep the file, and run `tandem {} passwords --file {}` to set all",
                 done.passwords,

@@ -187,7 +187,7 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
                 .is_empty()
             {
                 if Instant::now() > until {
-                    let text = "accepted; a node that is down or busy erases the caller later, and `tandem contact erasures` shows which";
+                    let text = "accepted; a node or a storage that is down or busy erases the caller later, and `tandem contact erasures` shows which";
                     return output::print(form, &reply, |_| text.to_owned());
                 }
                 tokio::time::sleep(ASK_EVERY).await;
@@ -197,7 +197,9 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
         Command::Erasures { reading } => {
             output::print(form, &erasures(session, reading.consistency.into()).await?, |reply| {
                 let rows = reply.erasures.iter().map(|row| {
-                    [row.id.to_string(), duration(row.ago_ms), or_dash(&row.nodes_behind.join(" "))]
+                    let storages = row.storages_behind.iter().map(|name| format!("storage:{name}"));
+                    let behind: Vec<_> = row.nodes_behind.iter().cloned().chain(storages).collect();
+                    [row.id.to_string(), duration(row.ago_ms), or_dash(&behind.join(" "))]
                 });
                 output::table(["erasure", "asked ago", "not done at"], rows)
             })

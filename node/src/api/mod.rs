@@ -24,6 +24,7 @@ mod recordings;
 mod report;
 pub mod settings;
 mod statistics;
+pub(crate) mod storages;
 mod telephony;
 mod tenancy;
 #[cfg(test)]

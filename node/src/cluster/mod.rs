@@ -11,7 +11,7 @@
 //! ```text
 //!  server
 //!  tasks      status      alone
-//!  members
+//!  members    upgrade
 //!  storage
 //!  consensus
 //!  transport
@@ -30,3 +30,4 @@ pub(crate) mod status;
 pub(crate) mod storage;
 pub(crate) mod tasks;
 pub mod transport;
+pub mod upgrade;

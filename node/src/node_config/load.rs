@@ -353,10 +353,10 @@ key = "web.key"
     #[test]
     fn unknown_keys_are_named() {
         for (from, to, parts) in [
-            ("lease_ms =", "leese_ms =", ["line 19", "[cluster]", "nearest is \"lease_ms\""]),
-            ("[api]", "[apy]", ["line 25", "apy", "nearest is \"api\""]),
-            ("calls_max", "call_max", ["line 47", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 68", "[relay]", "nearest is \"workers\""]),
+            ("lease_ms =", "leese_ms =", ["line 20", "[cluster]", "nearest is \"lease_ms\""]),
+            ("[api]", "[apy]", ["line 26", "apy", "nearest is \"api\""]),
+            ("calls_max", "call_max", ["line 48", "[sip.trunk]", "nearest is \"calls_max\""]),
+            ("workers =", "wokers =", ["line 69", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {

@@ -9,7 +9,7 @@ use tandem_cluster::{
     machine::Machine,
     recording::{
         About, Progress, RecordingCommand, Scene,
-        catalog::{Made, Stored},
+        catalog::{Entry, Made, Stored},
         monitoring::Consent,
     },
 };
@@ -20,11 +20,11 @@ use tonic::Status;
 use super::{
     Store,
     service::{Pieces, ask},
-    spans,
+    spans, unavailable,
 };
 use crate::{
     api::paging::{Cursor, Look},
-    cluster::consensus::Core,
+    cluster::{consensus::Core, storage::catalog},
     recording_folder::{FileId, Kind},
     ticks,
 };
@@ -39,6 +39,13 @@ const REPORT_WITHIN: Duration = Duration::from_secs(5);
 /// Recordings whose copies are compared at once, and in one round.
 const AT_ONCE: usize = 32;
 const PER_ROUND: usize = 512;
+
+/// From where keepers fetch what they lack.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Sources {
+    Nodes,
+    NodesAndStorage,
+}
 
 pub(super) fn running_nodes(machine: &Machine) -> Vec<NodeId> {
     machine.nodes().iter().filter(|node| node.is_up()).map(|node| node.id).collect()
@@ -104,16 +111,34 @@ impl Store {
         copies
     }
 
-    /// The pieces of a recording's fullest copy that opens; `None` when no node that answers has one.
+    /// The pieces of a recording from its storage, or else of the fullest copy that opens; `None` when no node that answers
+    /// has one.
     pub(crate) async fn pieces(
         &self,
         core: &Core,
         contact: ContactId,
+        entry: &Entry,
     ) -> Result<Option<Pieces>, Status> {
-        let id = Kind::Call.of(contact);
-        let mut failure = None;
+        let (id, mut failure) = (Kind::Call.of(contact), None);
+        if entry.in_storage().is_some() {
+            match self.pieces_in_storage(core, contact, entry).await {
+                Err(status) => failure = Some(status),
+                found => return found,
+            }
+        }
+        let mut copies = self.copies(core, id, INSPECT_WITHIN).await;
+        if let Some(sent) = entry.in_storage() {
+            // A node that was away may still have a part of it, which must not pass for the whole.
+            let gaps = |copy| spans::length_of(&spans::stored(copy, sent.length, Vec::new()).gaps);
+            let whole: Vec<_> = copies
+                .iter()
+                .filter(|(_, copy)| gaps(copy) <= spans::length_of(&sent.gaps))
+                .cloned()
+                .collect();
+            copies = whole;
+        }
         // A third copy is removed once two keepers have theirs, and that may be just after it was counted.
-        for (node, _) in self.copies(core, id, INSPECT_WITHIN).await {
+        for (node, _) in copies {
             let opening = async {
                 let mut pieces = self.pieces_at(core, node, id).await?;
                 let first = pieces.next().await.transpose()?;
@@ -124,12 +149,19 @@ impl Store {
                 Err(status) => failure = Some(status),
             }
         }
+        if entry.in_storage().is_none() {
+            // The nodes remove their copies once it is sent, and that may have been just now.
+            let later = catalog::settled_entry(&core.store, contact).await.map_err(unavailable)?;
+            if let Some(later) = later.filter(|later| later.in_storage().is_some()) {
+                return self.pieces_in_storage(core, contact, &later).await;
+            }
+        }
         failure.map_or(Ok(None), Err)
     }
 
     /// Settles a recording that has just ended. `None` when that must be tried again.
     async fn finish(&self, core: &Core, made: &Made, lasted: Millis) -> Option<Stored> {
-        let (best, copies) = self.gather(core, made).await;
+        let (best, copies) = self.gather(core, made, Sources::Nodes).await;
         // The relay may have missed the end that a caller has asked for.
         let may_be_longer = || !core.store.read(|replica, _| may_be_declined(&replica.0, made));
         let length = Some(spans::true_length(&best, made.length, lasted))
@@ -145,12 +177,22 @@ impl Store {
     }
 
     pub(super) async fn settle(&self, core: &Core, made: &Made) -> Stored {
-        let (best, copies) = self.gather(core, made).await;
+        let (best, copies) = self.gather(core, made, Sources::Nodes).await;
+        spans::stored(&best, made.length, copies)
+    }
+
+    pub(super) async fn settle_with_storage(&self, core: &Core, made: &Made) -> Stored {
+        let (best, copies) = self.gather(core, made, Sources::NodesAndStorage).await;
         spans::stored(&best, made.length, copies)
     }
 
     /// Gives two nodes every piece that any node has. Returns that copy, and the nodes that have it.
-    async fn gather(&self, core: &Core, made: &Made) -> (wire::StoredCopy, Vec<NodeId>) {
+    async fn gather(
+        &self,
+        core: &Core,
+        made: &Made,
+        sources: Sources,
+    ) -> (wire::StoredCopy, Vec<NodeId>) {
         let id = Kind::Call.of(made.about.contact);
         let mut copies = self.copies(core, id, INSPECT_WITHIN).await;
         let holders: Vec<NodeId> = copies.iter().map(|(node, _)| *node).collect();
@@ -162,6 +204,7 @@ impl Store {
             let request = wire::FetchRequest {
                 file: Some(id.into()),
                 from_nodes: holders.iter().map(|node| node.0).collect(),
+                from_storage: sources == Sources::NodesAndStorage,
             };
             Some((
                 node,
@@ -171,9 +214,10 @@ impl Store {
                     .ok()?,
             ))
         };
-        let lacking = keepers
-            .iter()
-            .filter(|node| !(holders.is_empty() || are_alike && holders.contains(node)));
+        let lacking = keepers.iter().filter(|node| {
+            sources == Sources::NodesAndStorage
+                || !(holders.is_empty() || are_alike && holders.contains(node))
+        });
         for (node, copy) in join_all(lacking.map(|node| fetch(*node))).await.into_iter().flatten() {
             copies.retain(|(other, _)| *other != node);
             copies.push((node, copy));
@@ -265,18 +309,27 @@ impl Store {
         if core.store.read(|replica, _| replica.0.header().machine_version) < RECORDING_SINCE {
             return Ok(());
         }
-        for node in core.others().into_iter().chain([core.member.node]) {
-            let mut next = Some(0);
-            while let Some(from_folder) = next {
-                let reply = ask!(self, core, node, reseal_files, wire::ResealFilesRequest { from_folder }).await.map_err(|status| {
-                    Status::unavailable(format!("{node} has not sealed all its recordings anew ({}); keep the former key, and try again", status.message()))
-                })?;
-                counts.resealed += reply.resealed;
-                counts.unchanged += reply.unchanged;
-                counts.unreadable += reply.unreadable;
-                next = reply.next_folder;
-            }
+        let nodes = core.others().into_iter().chain([core.member.node]);
+        for done in join_all(nodes.map(|node| self.reseal_at(core, node))).await {
+            let done = done?;
+            counts.resealed += done.resealed;
+            counts.unchanged += done.unchanged;
+            counts.unreadable += done.unreadable;
         }
-        Ok(())
+        self.reseal_storages(core).await
+    }
+
+    async fn reseal_at(&self, core: &Core, node: NodeId) -> Result<ResealReply, Status> {
+        let (mut next, mut counts) = (Some(0), ResealReply::default());
+        while let Some(from_folder) = next {
+            let reply = ask!(self, core, node, reseal_files, wire::ResealFilesRequest { from_folder }).await.map_err(|status| {
+                Status::unavailable(format!("{node} has not sealed all its recordings anew ({}); keep the former key, and try again", status.message()))
+            })?;
+            counts.resealed += reply.resealed;
+            counts.unchanged += reply.unchanged;
+            counts.unreadable += reply.unreadable;
+            next = reply.next_folder;
+        }
+        Ok(counts)
     }
 }

@@ -5,6 +5,7 @@
 //! |head|`TNDMREC1`; the file's key as a nonce (24) and its sealed bytes (48)|
 //! |each frame|`PIEC`, take (8), start (8), samples (4), length of the content (4), nonce (24), sealed content|
 //!
+//! The content of a piece is mu-law, or [Opus](super::opus).
 //! Numbers are big-endian, and the seal covers them. A frame without samples says whose call it is. Files are only
 //! appended to. A reader skips what does not open and looks for the next frame, so a torn or rotten one costs no other.
 
@@ -73,6 +74,8 @@ impl Place {
 #[derive(Debug)]
 pub(super) struct Contents {
     file: File,
+    /// Its length when it was read.
+    bytes: u64,
     key: ClusterKey,
     pub(super) about: Vec<u8>,
     pub(super) pieces: BTreeMap<PieceId, Place>,
@@ -194,7 +197,7 @@ impl Contents {
             offset += read as u64;
         }
         drop(reader);
-        Ok(Self { file, key, about, pieces })
+        Ok(Self { file, bytes: end, key, about, pieces })
     }
 
     /// The pieces by their start.
@@ -316,19 +319,46 @@ impl Files {
         }
         unsynced.remove(&id);
         if let Some(before) = self.contents(id)? {
-            let path = self.folder.path(id);
-            let mut file = BufWriter::new(create(&path.with_extension("new"))?);
-            let key = self.begin(id, &mut file, &before.about)?;
-            for piece in before.read() {
-                file.write_all(&frame(&key, &blank(piece?, &all))?)?;
-            }
-            file.into_inner()?.sync_data()?;
-            let old = OpenOptions::new().write(true).open(&path)?;
-            fs::rename(path.with_extension("new"), &path)?;
-            sync_parent(&path)?;
-            shred(&old)?;
+            self.rewrite(id, &before.about, before.read().map(|piece| Ok(blank(piece?, &all))))?;
         }
         self.folder.note_erased(id, &all)
+    }
+
+    /// Puts a file with these pieces and a new key in the place of the present one. The caller has its lock.
+    fn rewrite(
+        &self,
+        id: FileId,
+        about: &[u8],
+        pieces: impl Iterator<Item = io::Result<StoredPiece>>,
+    ) -> io::Result<()> {
+        let path = self.folder.path(id);
+        let mut file = BufWriter::new(create(&path.with_extension("new"))?);
+        let key = self.begin(id, &mut file, about)?;
+        for piece in pieces {
+            file.write_all(&frame(&key, &piece?)?)?;
+        }
+        file.into_inner()?.sync_data()?;
+        let old = OpenOptions::new().write(true).open(&path)?;
+        fs::rename(path.with_extension("new"), &path)?;
+        sync_parent(&path)?;
+        shred(&old)
+    }
+
+    /// Gives a file other pieces, which were made from these contents. If it has changed since, it stays as it is.
+    pub(super) fn replace(
+        &self,
+        id: FileId,
+        before: &Contents,
+        pieces: Vec<StoredPiece>,
+    ) -> io::Result<()> {
+        let mut unsynced = self.lock(id);
+        let present =
+            if_present(fs::metadata(self.folder.path(id)))?.map(|about| (about.ino(), about.len()));
+        if present != Some((before.file.metadata()?.ino(), before.bytes)) {
+            return Ok(());
+        }
+        unsynced.remove(&id);
+        self.rewrite(id, &before.about, pieces.into_iter().map(Ok))
     }
 
     /// Removes this node's copy, which other nodes have.

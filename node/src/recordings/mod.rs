@@ -4,16 +4,23 @@
 //!  relays ──collect──▶ files ◀──copies──▶ other nodes' files
 //!                        ▲
 //!            sweep: expiry, erasures, repairs, by the catalog
+//!                        │
+//!                   compacting, sending ──▶ storages
 //! ```
 
 mod collect;
+mod compacting;
 mod copies;
 mod file;
 mod fitness;
+mod opus;
 pub(crate) mod render;
+pub(crate) mod sending;
 mod service;
 mod spans;
+mod surroundings;
 mod sweep;
+mod tending;
 #[cfg(test)]
 mod tests;
 mod voicemail;
@@ -29,12 +36,13 @@ use parking_lot::Mutex;
 use tandem_cluster::{ids::ContactId, seal::ClusterKey};
 use tonic::Status;
 
-use self::{collect::Source, file::Files};
+use self::{collect::Source, compacting::Compacting, file::Files, sending::Sending};
 use crate::{
     cluster::{
         consensus::Core,
         server::{Membership, no_member},
     },
+    outbound,
     recording_folder::Folder,
 };
 
@@ -49,11 +57,18 @@ pub struct Store {
     collected: Mutex<BTreeMap<Source, Instant>>,
     /// The waiting voicemail that is known to be whole here.
     whole_messages: Mutex<BTreeSet<ContactId>>,
+    compacting: Compacting,
+    sending: Sending,
 }
 
 impl Store {
     /// Opens the store, and starts its tasks once this node is a member.
-    pub(crate) fn start(membership: Arc<Membership>, key: ClusterKey) -> Arc<Self> {
+    pub(crate) fn start(
+        membership: Arc<Membership>,
+        key: ClusterKey,
+        client: outbound::Client,
+    ) -> Arc<Self> {
+        let sending = Sending::new(client, key.clone());
         let files = Arc::new(Files::new(Folder::of(&membership.config().node), key));
         let store = Arc::new(Self {
             membership,
@@ -61,6 +76,8 @@ impl Store {
             is_failing: AtomicBool::default(),
             collected: Mutex::default(),
             whole_messages: Mutex::default(),
+            compacting: Compacting::default(),
+            sending,
         });
         let own = Arc::clone(&store);
         store.membership.run_vital("the store of recordings", async move {
@@ -71,6 +88,11 @@ impl Store {
                 own.keep_sweeping(&core),
                 own.keep_fitness(&core)
             );
+        });
+        let own = Arc::clone(&store);
+        store.membership.run_vital("the task that sends recordings", async move {
+            let core = own.membership.until_member().await;
+            tokio::join!(own.keep_compacting(&core), Box::pin(own.keep_sending(&core)));
         });
         store
     }

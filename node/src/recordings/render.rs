@@ -1,12 +1,16 @@
 //! Puts pieces together: two channels of a call, or the one of a voicemail.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, io};
+
 use tandem_cluster::recording::Stretch;
 use tandem_proto::cluster::v1::StoredPiece;
 use tandem_routing::time::Millis;
 use tandem_rtp::g711::Codec;
 
-use super::spans::{SAMPLES_PER_MS, blank, is_silence};
+use super::{
+    opus::{self, COMPACT_TAKE, PAUSES_TAKE},
+    spans::{SAMPLES_PER_MS, blank, is_silence},
+};
 
 /// Samples of each channel in one chunk: ten seconds.
 const CHUNK_SAMPLES: u64 = 10_000 * SAMPLES_PER_MS;
@@ -87,11 +91,23 @@ impl Stereo {
 
     /// While a call moves, two relays record it, and each direction passes one of them. So sound wins over silence.
     /// Later, the relay without the caller has only music or silence: it is cut off, and does not know where the call is.
-    pub(crate) fn add(&mut self, piece: StoredPiece) {
+    pub(crate) fn add(&mut self, piece: StoredPiece) -> io::Result<()> {
         if !(self.given..self.end).contains(&piece.start) {
-            return;
+            return Ok(());
         }
-        let from = piece.start - self.given;
+        match piece.take {
+            // The relays' takes were put together before these were made.
+            COMPACT_TAKE => {
+                let audio = opus::decode(&piece)?.into();
+                self.mix(StoredPiece { take: 0, audio, ..piece });
+            }
+            PAUSES_TAKE => {}
+            _ => self.add_of_relay(piece),
+        }
+        Ok(())
+    }
+
+    fn add_of_relay(&mut self, piece: StoredPiece) {
         let new = Take { from: piece.start, to: 0, paused_to: 0, heard_to: 0, has_audio: false };
         let own = self.takes.entry(piece.take).or_insert(new);
         // Audio that came late has a piece of its own, which lies within an earlier one.
@@ -105,9 +121,13 @@ impl Stereo {
             own.heard_to = own.to;
         }
         let own = *own;
-        if self.takes.values().any(|other| other.hides(&own, piece.start)) {
-            return;
+        if !self.takes.values().any(|other| other.hides(&own, piece.start)) {
+            self.mix(piece);
         }
+    }
+
+    fn mix(&mut self, piece: StoredPiece) {
+        let from = piece.start - self.given;
         let (from, samples, silence) =
             (2 * from as usize, piece.samples.max(1) as usize, Codec::Pcmu.silence());
         self.open.resize(self.open.len().max(from + 2 * samples), silence);

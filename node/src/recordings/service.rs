@@ -8,7 +8,10 @@ use std::{
 };
 
 use futures_util::{Stream, StreamExt};
-use tandem_cluster::ids::{ContactId, NodeId, Ordinal};
+use tandem_cluster::{
+    ids::{ContactId, NodeId, Ordinal},
+    recording::catalog::Entry,
+};
 use tandem_proto::cluster::v1 as wire;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -99,7 +102,7 @@ impl Store {
         Ok(client(core, node)?.read(wire::StoredFile::from(id)).await?.into_inner().boxed())
     }
 
-    fn own_pieces(&self, id: FileId) -> Pieces {
+    pub(super) fn own_pieces(&self, id: FileId) -> Pieces {
         let (files, (sender, receiver)) = (Arc::clone(&self.files), mpsc::channel(2));
         crate::background::runtime().spawn_blocking(move || {
             let send = |message| {
@@ -130,6 +133,11 @@ impl Store {
 
     /// Adds what another node's copy has and this one lacks.
     async fn fetch_from(&self, core: &Core, node: NodeId, id: FileId) -> Result<(), Status> {
+        self.add_pieces(id, self.pieces_at(core, node, id).await?).await
+    }
+
+    /// Adds those of these pieces that this node's copy lacks. They are not synced yet.
+    pub(super) async fn add_pieces(&self, id: FileId, mut messages: Pieces) -> Result<(), Status> {
         let known = self.aside(move |files| {
             files.folder.check_room()?;
             // An unreadable copy is made anew.
@@ -141,7 +149,6 @@ impl Store {
                 .unwrap_or_default())
         });
         let (known, mut about) = (known.await.map_err(unavailable)?, bytes::Bytes::new());
-        let mut messages = self.pieces_at(core, node, id).await?;
         while let Some(mut message) = messages.next().await.transpose()? {
             if about.is_empty() {
                 about = message.about;
@@ -154,13 +161,17 @@ impl Store {
         Ok(())
     }
 
-    /// Carries out what the catalog says is erased of a recording, as of now.
-    async fn erase_by_catalog(&self, core: &Core, id: FileId) -> Result<(), Status> {
+    /// Carries out what the catalog says is erased of a recording, as of now, and returns its entry.
+    async fn erase_by_catalog(&self, core: &Core, id: FileId) -> Result<Entry, Status> {
         core.linearize().await.map_err(unavailable)?;
         let entry = catalog::settled_entry(&core.store, id.contact).await.map_err(unavailable)?;
-        let erased = entry
-            .ok_or_else(|| Status::unavailable("this node is still fetching its history"))?
-            .erased;
+        let entry =
+            entry.ok_or_else(|| Status::unavailable("this node is still fetching its history"))?;
+        self.erase_by_entry(id, &entry).await.map(|()| entry)
+    }
+
+    pub(super) async fn erase_by_entry(&self, id: FileId, entry: &Entry) -> Result<(), Status> {
+        let erased = entry.erased.clone();
         self.aside(move |files| files.erase(id, &erased)).await.map_err(unavailable)
     }
 }
@@ -196,7 +207,10 @@ impl Keeper for Store {
             FileId::from(asked.file.ok_or_else(|| Status::invalid_argument("file is missing"))?);
         // The source may be a node that has been away, and still has what was erased meanwhile.
         if id.kind == Kind::Call {
-            self.erase_by_catalog(&core, id).await?;
+            let entry = self.erase_by_catalog(&core, id).await?;
+            if asked.from_storage {
+                self.fetch_from_storage(&core, &entry).await?;
+            }
         }
         for node in
             asked.from_nodes.into_iter().map(NodeId).filter(|node| *node != core.member.node)
@@ -229,6 +243,13 @@ impl Keeper for Store {
     async fn erase(&self, request: Request<wire::StoredFile>) -> Answer<wire::KeeperReply> {
         self.erase_by_catalog(&*self.core()?, request.into_inner().into()).await?;
         Ok(Response::new(wire::KeeperReply {}))
+    }
+
+    async fn try_storage(
+        &self,
+        request: Request<wire::TryStorageRequest>,
+    ) -> Answer<wire::TryStorageReply> {
+        self.try_storage_here(&request.get_ref().name).await.map(Response::new)
     }
 
     async fn reseal_files(

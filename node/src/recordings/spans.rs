@@ -11,7 +11,10 @@ use tandem_proto::cluster::v1::{StoredCopy, StoredPiece, StoredSpan};
 use tandem_routing::{digest::row_hash, time::Millis};
 use tandem_rtp::g711::Codec;
 
-use super::file::Contents;
+use super::{
+    file::Contents,
+    opus::{self, COMPACT_TAKE, PAUSES_TAKE},
+};
 
 pub(crate) const SAMPLES_PER_MS: u64 = tandem_rtp::limits::SAMPLES_PER_MS as u64;
 /// Where one relay follows another, their pieces miss each other by the time that a request takes. That is no gap.
@@ -23,7 +26,7 @@ const EDGE_GAP_MS_MIN: u64 = 500;
 /// phones goes on with silence, which must not hide the gap.
 fn last_sounds(contents: &Contents) -> BTreeMap<u64, Option<u64>> {
     let (mut takes, mut latest) = (BTreeMap::new(), None);
-    for (id, place) in &contents.pieces {
+    for (id, place) in contents.pieces.iter().filter(|(id, _)| id.take < PAUSES_TAKE) {
         let last = takes.entry(id.take).or_insert_with(|| {
             latest = Some(id.take);
             None
@@ -97,6 +100,11 @@ pub(super) fn cover(pieces: &[StoredPiece], length: Millis) -> bool {
     reached + slack > length.0 * SAMPLES_PER_MS
 }
 
+/// How much of a recording these gaps leave out.
+pub(super) fn length_of(gaps: &[Stretch]) -> Millis {
+    Millis(gaps.iter().map(|gap| gap.to.0.saturating_sub(gap.from.0)).sum())
+}
+
 /// True when a copy has audio that the stored ones lack.
 pub(super) fn fills_a_gap(copy: &StoredCopy, stored: &Stored) -> bool {
     stored.gaps.iter().any(|gap| {
@@ -115,6 +123,10 @@ fn bounded(mut stretches: Vec<Stretch>) -> Vec<Stretch> {
 
 /// The piece with silence wherever it lies in one of these stretches.
 pub(super) fn blank(mut piece: StoredPiece, erased: &[Stretch]) -> StoredPiece {
+    if piece.take == COMPACT_TAKE && !erased.is_empty() {
+        piece.audio = opus::without(&piece, erased).into();
+        return piece;
+    }
     let samples = u64::from(piece.samples);
     for stretch in erased {
         let [from, to] = [stretch.from, stretch.to].map(|at| {

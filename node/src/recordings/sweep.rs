@@ -1,16 +1,23 @@
-//! Goes through the catalog again and again, and makes this node's files agree with it: it deletes what has expired,
-//! carries out erasures that it has missed, and repairs copies.
+//! Decides when a recording is [tended](super::tending), and finds the work for [sending](super::sending).
+//!
+//! A recording is looked at as soon as the catalog learns something of it. The whole catalog is swept when the
+//! [`Surroundings`] change, and else in a twentieth of the time.
 
 use std::{
-    io,
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, Instant},
 };
 
+use parking_lot::Mutex;
 use tandem_cluster::{
-    ids::{ContactId, NodeId},
+    ids::ContactId,
     recording::{
-        About, RecordingCommand, Stretch,
-        catalog::{Entry, Made, Stored},
+        About, RecordingCommand,
+        catalog::{Entry, Made},
     },
 };
 use tandem_routing::{time::Millis, versions::RECORDING_SINCE};
@@ -18,131 +25,180 @@ use tonic::Status;
 
 use super::{
     Store,
-    service::ask,
     spans::{self, SAMPLES_PER_MS},
+    surroundings::Surroundings,
+    tending::{Own, Progress, check_not_alone},
     unavailable,
 };
 use crate::{
     cluster::{
         consensus::Core,
-        storage::{catalog, history, read_aside},
+        storage::{catalog, read_aside},
     },
     metrics::RECORDINGS_SHORT,
-    recording_folder::Kind,
+    recording_folder::{Kind, Listing},
+    ticks,
 };
 
 /// The pause behind a sweep is so many times as long as it took, within these bounds.
 const PAUSE_TIMES: u32 = 20;
 const PAUSE_MIN: Duration = Duration::from_secs(5);
-const PAUSE_MAX: Duration = Duration::from_secs(600);
+const PAUSE_MAX: Duration = Duration::from_secs(6 * 3_600);
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// A recording that could not be tended is looked at again after this time, also between two sweeps.
+const AGAIN_AFTER: Duration = Duration::from_secs(60);
+const AGAIN_MAX: usize = 10_000;
 /// How often a node looks for files that the catalog lacks, and for voicemail that it lacks.
 const THOROUGH_EVERY: Duration = Duration::from_secs(3_600);
 /// One of its files is read through in this time, to find rot.
 const SCRUB_EACH: Duration = Duration::from_secs(5);
 const ENTRIES_PER_PAGE: usize = 500;
 
-/// What one sweep leaves to the next.
+/// What the sweep and the follower of the catalog tell each other.
 #[derive(Debug, Default)]
-struct Progress {
-    /// The last recording that was read through, and how many this sweep may still read.
-    scrubbed: ContactId,
-    scrubs_left: u64,
-    short_of_copies: u32,
+struct Shared {
+    around: Mutex<Arc<Surroundings>>,
+    /// Something may have changed that only a sweep finds.
+    is_sweep_wanted: AtomicBool,
+    again: Mutex<BTreeSet<ContactId>>,
 }
 
-/// A recording as this node has it.
-#[derive(Debug)]
-struct Own {
-    has_file: bool,
-    erased: Vec<Stretch>,
-}
-
-/// The files of a stint are in no catalog before its merge, or are longer than the catalog says.
-fn check_not_alone(core: &Core) -> Result<(), Status> {
-    if core.alone.is_serving() {
-        return Err(Status::unavailable("this node serves alone, and has not merged yet"));
-    }
-    Ok(())
+fn may_tend(core: &Core) -> bool {
+    core.lease.is_held()
+        && !core.alone.is_serving()
+        && core.store.read(|replica, _| replica.0.header().machine_version) >= RECORDING_SINCE
 }
 
 impl Store {
     pub(super) async fn keep_sweeping(&self, core: &Core) {
-        let (mut progress, mut thorough_at, mut pause) =
-            (Progress::default(), None, Duration::from_secs(1));
-        let mut merge_seen = None;
+        let shared = Shared::default();
         RECORDINGS_SHORT.gauge(&[]).set(0);
+        tokio::join!(self.keep_following(core, &shared), self.sweep_again_and_again(core, &shared));
+    }
+
+    async fn keep_following(&self, core: &Core, shared: &Shared) {
+        let (mut looks, mut repeated_at) = (ticks::every(LOOK_EVERY), Instant::now());
         loop {
-            tokio::time::sleep(pause).await;
-            if !core.lease.is_held()
-                || core.alone.is_serving()
-                || core.store.read(|replica, _| replica.0.header().machine_version)
-                    < RECORDING_SINCE
-            {
+            looks.tick().await;
+            if !may_tend(core) {
                 continue;
             }
-            let began = Instant::now();
-            // The voicemail of a stint has one copy, and must not wait an hour for the others.
-            let last_merge = core
-                .store
-                .read(|replica, _| history::merges(&replica.0).map(|(_, time)| *time.end()).max());
-            let is_thorough = last_merge != merge_seen
-                || thorough_at.is_none_or(|at: Instant| at.elapsed() >= THOROUGH_EVERY);
-            progress.scrubs_left = pause.as_secs() / SCRUB_EACH.as_secs();
+            let mut touched = core.observed.take_touched();
+            if repeated_at.elapsed() >= AGAIN_AFTER {
+                touched.contacts.append(&mut shared.again.lock());
+                repeated_at = Instant::now();
+            }
+            let followed = self.follow(core, shared, Vec::from_iter(touched.contacts)).await;
+            if touched.all || followed.is_err() {
+                shared.is_sweep_wanted.store(true, Ordering::Relaxed);
+            }
+        }
+    }
+
+    async fn follow(
+        &self,
+        core: &Core,
+        shared: &Shared,
+        contacts: Vec<ContactId>,
+    ) -> Result<(), Status> {
+        for some in contacts.chunks(ENTRIES_PER_PAGE) {
+            let entries = self.note_steps(core, some.to_vec()).await?;
+            let around = Arc::clone(&shared.around.lock());
+            let found = self.aside(move |files| {
+                let with_own = |(contact, entry): (ContactId, Entry)| {
+                    let own = Own::find(&files.folder, None, entry.made.as_ref()?, &around);
+                    Some((contact, entry, own))
+                };
+                Ok(entries.into_iter().filter_map(with_own).collect())
+            });
+            self.tend_all(
+                core,
+                shared,
+                found.await.map_err(unavailable)?,
+                &mut Progress::default(),
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn sweep_again_and_again(&self, core: &Core, shared: &Shared) {
+        let (mut progress, mut thorough_at, mut merge_seen) = (Progress::default(), None, None);
+        let (mut swept_at, mut took, mut pause) = (None, Duration::ZERO, Duration::from_secs(1));
+        loop {
+            tokio::time::sleep(pause).await;
+            if !may_tend(core) {
+                continue;
+            }
+            pause = PAUSE_MIN;
+            let around = Arc::new(Surroundings::of(core));
+            if std::mem::replace(&mut *shared.around.lock(), Arc::clone(&around)) != around {
+                shared.is_sweep_wanted.store(true, Ordering::Relaxed);
+            }
+            let is_wanted = shared.is_sweep_wanted.load(Ordering::Relaxed);
+            let rest = if is_wanted { took } else { (took * PAUSE_TIMES).min(PAUSE_MAX) };
+            let (began, rested) = (Instant::now(), swept_at.map(|at: Instant| at.elapsed()));
             let sweep = async {
-                self.sweep_catalog(core, &mut progress).await?;
+                if rested.is_none_or(|rested| rested >= rest) {
+                    shared.is_sweep_wanted.store(false, Ordering::Relaxed);
+                    progress.scrubs_left =
+                        rested.unwrap_or_default().as_secs() / SCRUB_EACH.as_secs();
+                    let swept = self.sweep_catalog(core, shared, &around, &mut progress).await;
+                    shared.is_sweep_wanted.fetch_or(swept.is_err(), Ordering::Relaxed);
+                    (swept_at, took) = (Some(Instant::now()), began.elapsed());
+                    swept?;
+                }
                 self.copy_waiting_messages(core).await;
-                if is_thorough {
+                // The voicemail of a stint has one copy, and must not wait an hour for the others.
+                if around.last_merge != merge_seen
+                    || thorough_at.is_none_or(|at: Instant| at.elapsed() >= THOROUGH_EVERY)
+                {
                     self.adopt_strays(core).await?;
                     self.sweep_messages(core).await?;
-                    (thorough_at, merge_seen) = (Some(began), last_merge);
+                    (thorough_at, merge_seen) = (Some(began), around.last_merge);
                 }
                 Ok::<_, Status>(())
             };
             if let Err(status) = sweep.await {
                 tracing::debug!(%status, "a sweep through the recordings was broken off");
             }
-            pause = (began.elapsed() * PAUSE_TIMES).clamp(PAUSE_MIN, PAUSE_MAX);
         }
     }
 
-    /// Waits until this node's history has everything that was decided. Without that it must delete nothing.
-    pub(super) async fn catch_up(&self, core: &Core) -> Result<(), Status> {
-        check_not_alone(core)?;
-        core.linearize().await.map_err(unavailable)?;
-        core.store.settle_history().await.map_err(unavailable)?;
-        match history::gap(&core.store).await.map_err(unavailable)? {
-            Some(_) => Err(Status::unavailable("this node is still fetching its history")),
-            None => check_not_alone(core),
-        }
-    }
-
-    async fn sweep_catalog(&self, core: &Core, progress: &mut Progress) -> Result<(), Status> {
-        let (mut from, scrubs) = (Some(0), progress.scrubs_left);
+    async fn sweep_catalog(
+        &self,
+        core: &Core,
+        shared: &Shared,
+        around: &Arc<Surroundings>,
+        progress: &mut Progress,
+    ) -> Result<(), Status> {
+        let (mut from, scrubs, mut listing) = (Some(0), progress.scrubs_left, Listing::default());
         progress.short_of_copies = 0;
         while let Some(first) = from {
-            let page =
-                read_aside(&core.store, move |store| catalog::page(store, first, ENTRIES_PER_PAGE))
-                    .await
-                    .map_err(unavailable)?;
-            from = page.last().map(|(id, _)| id.ordinal.0 + 1);
-            let ids: Vec<_> = page.iter().map(|(id, _)| Kind::Call.of(*id)).collect();
-            let own = self.aside(move |files| {
-                // A folder that cannot be read has no copy, and other nodes make one.
-                Ok(ids
-                    .into_iter()
-                    .map(|id| Own {
-                        has_file: files.folder.has(id),
-                        erased: files.folder.erased(id).unwrap_or_default(),
-                    })
-                    .collect::<Vec<_>>())
-            });
-            for ((id, entry), own) in page.iter().zip(own.await.map_err(unavailable)?) {
-                check_not_alone(core)?;
-                if let Err(status) = self.tend(core, *id, entry, &own, progress).await {
-                    tracing::warn!(contact = %id, why = status.message(), "a recording could not be erased, deleted or repaired; this node tries again");
-                    core.linearize().await.map_err(unavailable)?;
+            let (folder, own_around) = (self.files.folder.clone(), Arc::clone(around));
+            let (now, utc) = (core.clock.now(), core.utc());
+            let page = read_aside(&core.store, move |store| {
+                let page = catalog::page(store, first, ENTRIES_PER_PAGE)?;
+                let (next, mut found) = (page.last().map(|(id, _)| id.ordinal.0 + 1), Vec::new());
+                for (contact, entry) in page {
+                    let Some(made) = &entry.made else { continue };
+                    listing.move_to(&folder, contact);
+                    let own = Own::find(&folder, Some(&listing), made, &own_around);
+                    if !own.is_nothing() || !own_around.is_at_rest(&entry, now, utc) {
+                        found.push((contact, entry, own));
+                    }
                 }
+                Ok((next, listing, found))
+            });
+            let found: Vec<(ContactId, Entry, Own)>;
+            (from, listing, found) = page.await.map_err(unavailable)?;
+            if around.has_storages() {
+                let changed = found
+                    .iter()
+                    .filter(|(contact, entry, _)| self.may_have_step(core, *contact, entry));
+                self.note_steps(core, changed.map(|(contact, ..)| *contact).collect()).await?;
             }
+            self.tend_all(core, shared, found, progress).await?;
         }
         if progress.scrubs_left == scrubs {
             progress.scrubbed = ContactId::default();
@@ -151,143 +207,22 @@ impl Store {
         Ok(())
     }
 
-    async fn tend(
+    async fn tend_all(
         &self,
         core: &Core,
-        contact: ContactId,
-        entry: &Entry,
-        own: &Own,
+        shared: &Shared,
+        found: Vec<(ContactId, Entry, Own)>,
         progress: &mut Progress,
     ) -> Result<(), Status> {
-        let (id, node) = (Kind::Call.of(contact), core.member.node);
-        let Some(made) = &entry.made else { return Ok(()) };
-        if core.store.read(|replica, _| replica.0.recordings().contains(&contact)) {
-            return Ok(());
-        }
-        let is_due = |entry: &Entry| entry.is_due(core.clock.now(), core.utc());
-        let lacks = |all: &[Stretch], other: &[Stretch]| {
-            other.iter().copied().find(|stretch| !all.contains(stretch))
-        };
-        let is_behind =
-            !own.erased.contains(&Stretch::WHOLE) && lacks(&own.erased, &entry.erased).is_some();
-        if is_due(entry) || is_behind || entry.is_erased() && own.has_file {
-            // A hold may be on its way.
-            self.catch_up(core).await?;
-            let entry = read_aside(&core.store, move |store| catalog::entry(store, contact))
-                .await
-                .map_err(unavailable)?;
-            if !is_due(&entry) {
-                let stretches = entry.erased;
-                let erased = self.aside(move |files| files.erase(id, &stretches)).await;
-                return match erased {
-                    // A file that does not open is no copy. It goes when two other nodes have one.
-                    Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-                        self.repair(core, made, entry.stored.as_ref()).await
-                    }
-                    erased => erased.map_err(unavailable),
-                };
-            }
-            self.aside(move |files| files.folder.forget(id)).await.map_err(unavailable)?;
-            return catalog::remove(&core.store, contact).await.map_err(unavailable);
-        }
-        // After a restore the catalog has forgotten the erasures since the backup.
-        if !entry.is_held
-            && !entry.is_erased()
-            && let Some(stretch) = lacks(&entry.erased, &own.erased)
-        {
-            self.report(
-                core,
-                RecordingCommand::Erase {
-                    tenant: made.about.tenant,
-                    contact,
-                    stretch,
-                    frees: None,
-                },
-            )
-            .await;
-            return Ok(());
-        }
-        if entry.is_erased() {
-            return Ok(());
-        }
-        let known = entry.stored.clone().unwrap_or_default();
-        let (counted, is_short, is_first, can_spread) = core.store.read(|replica, _| {
-            let (machine, tenant) = (&replica.0, made.about.tenant);
-            let counted = machine.counted_copies(tenant, &known.copies);
-            let first = known
-                .copies
-                .iter()
-                .find(|node| machine.nodes().get(node).is_some_and(|row| row.is_up()));
-            let can_spread = machine
-                .keepers_for(tenant, contact, &known.copies)
-                .iter()
-                .any(|node| !known.copies.contains(node));
-            (
-                counted.len(),
-                machine.is_short_of_copies(tenant, &counted),
-                first == Some(&node),
-                can_spread,
-            )
-        });
-        let is_listed = known.copies.contains(&node);
-        progress.short_of_copies += u32::from(is_short && is_first);
-        let is_misplaced =
-            is_first && (is_short && can_spread || !is_short && counted < known.copies.len());
-        if is_misplaced
-            || is_listed != own.has_file
-            || is_listed && self.is_rotten(made, &known, progress).await
-        {
-            self.repair(core, made, entry.stored.as_ref()).await?;
-        }
-        Ok(())
-    }
-
-    /// Reads this node's copy through, if it is its turn.
-    async fn is_rotten(&self, made: &Made, known: &Stored, progress: &mut Progress) -> bool {
-        let id = Kind::Call.of(made.about.contact);
-        if progress.scrubs_left == 0 || id.contact <= progress.scrubbed {
-            return false;
-        }
-        (progress.scrubbed, progress.scrubs_left) = (id.contact, progress.scrubs_left - 1);
-        let copy =
-            self.aside(move |files| Ok(files.contents(id)?.as_ref().map(spans::copy_of))).await;
-        !matches!(copy, Ok(Some(copy)) if spans::stored(&copy, made.length, Vec::new()).gaps == known.gaps)
-    }
-
-    async fn repair(&self, core: &Core, made: &Made, known: Option<&Stored>) -> Result<(), Status> {
-        let (contact, node) = (made.about.contact, core.member.node);
-        let stored = self.settle(core, made).await;
-        let is_surplus = core.store.read(|replica, _| {
-            !stored.copies.contains(&node)
-                && !replica.0.is_short_of_copies(made.about.tenant, &stored.copies)
-        });
-        let away: Vec<NodeId> = known
-            .iter()
-            .flat_map(|known| &known.copies)
-            .copied()
-            .filter(|node| !core.is_up(*node))
-            .collect();
-        if let Some(known) = known.filter(|known| {
-            !away.is_empty() && (stored.copies.is_empty() || stored.gaps != known.gaps)
-        }) {
-            // A node that is down may have more, so this is no loss yet.
-            tracing::debug!(%contact, ?known.copies, "a recording waits for a node that has a copy");
-            return Ok(());
-        }
-        // The keepers may have failed to fetch what only this node has.
-        let own = ask!(self, core, node, inspect, Kind::Call.of(contact).into()).await;
-        let is_surplus = is_surplus && own.is_ok_and(|own| !spans::fills_a_gap(&own, &stored));
-        if Some(&stored) != known {
-            tracing::info!(%contact, copies = ?stored.copies, "the copies of a recording have changed");
-            if !self.report(core, RecordingCommand::ReportStored(vec![(contact, stored)])).await {
-                return Ok(());
-            }
-        }
-        if is_surplus {
+        for (contact, entry, own) in found {
             check_not_alone(core)?;
-            self.aside(move |files| files.remove(Kind::Call.of(contact)))
-                .await
-                .map_err(unavailable)?;
+            if let Err(status) = self.tend(core, contact, &entry, &own, progress).await {
+                tracing::warn!(%contact, why = status.message(), "a recording could not be erased, deleted or repaired; this node tries again");
+                if shared.again.lock().len() < AGAIN_MAX {
+                    shared.again.lock().insert(contact);
+                }
+                core.linearize().await.map_err(unavailable)?;
+            }
         }
         Ok(())
     }

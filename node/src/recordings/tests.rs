@@ -9,8 +9,10 @@ use tandem_cluster::{
 };
 use tandem_proto::cluster::v1::{StoredCopy, StoredPiece, StoredSpan};
 use tandem_routing::time::Millis;
+use tandem_rtp::g711::Codec;
 
 use super::{
+    compacting::{compact_pieces, is_compact},
     file::{Files, Resealing},
     render::{self, Stereo},
     spans,
@@ -42,7 +44,7 @@ fn played(files: &Files, length_ms: u64) -> Vec<u8> {
     let contents = files.contents(id()).unwrap().unwrap();
     for piece in contents.read().map(Result::unwrap) {
         audio.extend(std::iter::from_fn(|| stereo.chunk_before(piece.start)).flatten());
-        stereo.add(piece);
+        stereo.add(piece).unwrap();
     }
     audio.extend(std::iter::from_fn(|| stereo.chunk_before(u64::MAX)).flatten());
     audio
@@ -175,12 +177,14 @@ fn a_former_relay_gives_way() {
     let mut stereo = Stereo::new(Millis(5_000), Vec::new());
     for number in 0..20 {
         let (take, byte) = if number % 2 == 0 { (1, 0x10) } else { (2, 0x20) };
-        stereo.add(StoredPiece {
-            take,
-            start: number * 2_000,
-            samples: 4_000,
-            audio: vec![byte; 8_000].into(),
-        });
+        stereo
+            .add(StoredPiece {
+                take,
+                start: number * 2_000,
+                samples: 4_000,
+                audio: vec![byte; 8_000].into(),
+            })
+            .unwrap();
     }
     let audio = stereo.chunk_before(u64::MAX).unwrap();
     assert!(audio[2 * 24_000..].iter().all(|byte| *byte == 0x20));
@@ -190,11 +194,11 @@ fn a_former_relay_gives_way() {
 #[test]
 fn the_relay_that_hears_the_caller_has_the_call() {
     let mut stereo = Stereo::new(Millis(5_000), Vec::new());
-    stereo.add(piece(0));
+    stereo.add(piece(0)).unwrap();
     for number in 1..10 {
-        stereo.add(piece(number));
+        stereo.add(piece(number)).unwrap();
         let audio = [[SILENCE; 4_000], [0x20; 4_000]].concat().into();
-        stereo.add(StoredPiece { take: 2, audio, ..piece(number) });
+        stereo.add(StoredPiece { take: 2, audio, ..piece(number) }).unwrap();
     }
     let audio = stereo.chunk_before(u64::MAX).unwrap();
     assert_eq!(audio[audio.len() - 2..], [9, 109]);
@@ -207,13 +211,11 @@ fn only_a_missed_pause_hides_a_former_relay() {
         let mut stereo = Stereo::new(Millis(5_000), Vec::new());
         let pause = |take, number| StoredPiece { take, audio: <_>::default(), ..piece(number) };
         for number in 0..10 {
-            stereo.add(if former_pause.contains(&number) {
-                pause(1, number)
-            } else {
-                piece(number)
-            });
+            stereo
+                .add(if former_pause.contains(&number) { pause(1, number) } else { piece(number) })
+                .unwrap();
             if number > 0 {
-                stereo.add(pause(2, number));
+                stereo.add(pause(2, number)).unwrap();
             }
         }
         let audio = stereo.chunk_before(u64::MAX).unwrap();
@@ -235,4 +237,106 @@ fn a_recording_has_its_true_length() {
         let length = spans::true_length(&copy, Millis(noted_ms), Millis(lasted_ms));
         assert_eq!(length, Millis(length_ms), "{noted_ms} {lasted_ms}");
     }
+}
+
+/// The half second with this number of a call in which the caller makes this sound, and hears nothing.
+fn sound(number: u64, mut sample_at: impl FnMut(u64) -> f64) -> StoredPiece {
+    let start = number * 4_000;
+    let said = (start..start + 4_000).map(|at| Codec::Pcmu.encode(sample_at(at) as i16));
+    let audio: Vec<u8> = said.chain([SILENCE; 4_000]).collect();
+    StoredPiece { take: 1, start, samples: 4_000, audio: audio.into() }
+}
+
+/// A voice whose pitch and loudness move.
+fn voice(at: u64) -> f64 {
+    let seconds = at as f64 / 8_000.0;
+    let phase = std::f64::consts::TAU * (190.0 * seconds + 6.0 * (3.0 * seconds).sin());
+    (3_000.0 + 1_500.0 * (5.0 * seconds).sin()) * ((2.0 * phase).sin() + (3.0 * phase).sin())
+}
+
+fn compact(files: &Files, length_ms: u64) {
+    let contents = files.contents(id()).unwrap().unwrap();
+    let pieces = compact_pieces(&contents, Millis(length_ms)).unwrap().unwrap();
+    files.replace(id(), &contents, pieces).unwrap();
+}
+
+/// The mean square of what the caller says between two times.
+fn power(audio: &[u8], ms: std::ops::Range<usize>) -> f64 {
+    let said = audio[ms.start * 16..ms.end * 16].iter().step_by(2);
+    said.map(|byte| f64::from(Codec::Pcmu.decode(*byte)).powi(2)).sum::<f64>()
+        / (ms.len() * 8) as f64
+}
+
+// Goal: a compact recording has its sound, pauses and gaps where they were, and neither channel leaks into the other (V1).
+#[test]
+fn a_compact_recording_keeps_its_places() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    let pause = StoredPiece { audio: Default::default(), ..sound(19, voice) };
+    let pieces = (0..19).chain(20..24).chain(27..50).map(|number| sound(number, voice));
+    files.append(id(), b"about", pieces.chain([pause]).collect()).unwrap();
+    let stored = || {
+        let copy = spans::copy_of(&files.contents(id()).unwrap().unwrap());
+        spans::stored(&copy, Millis(25_000), Vec::new())
+    };
+    let (stored_before, before) = (stored(), played(&files, 25_000));
+    compact(&files, 25_000);
+    let after = played(&files, 25_000);
+    assert_eq!((stored(), after.len()), (stored_before, before.len()));
+    assert!(after.iter().skip(1).step_by(2).all(|byte| *byte == SILENCE));
+    for from in (0..25_000).step_by(500) {
+        let [before, after] = [&before, &after].map(|audio| power(audio, from + 40..from + 460));
+        // Opus keeps the loudness to within 3 dB.
+        assert!(after <= 2.0 * before && before <= 2.0 * after, "{from} ms: {before} {after}");
+    }
+    assert!(power(&after, 13_480..13_500) == 0.0 && power(&after, 13_500..13_520) > 0.0);
+
+    // Another node's copy brings the same audio again, and fills the gap.
+    files.append(id(), b"about", (20..30).map(|number| sound(number, voice)).collect()).unwrap();
+    compact(&files, 25_000);
+    assert_eq!(stored().gaps, []);
+    assert!(played(&files, 25_000)[..12_000 * 16] == after[..12_000 * 16], "it was encoded twice");
+}
+
+// Goal: even noise on both channels takes less than 12 MB an hour.
+#[test]
+fn any_sound_is_compact() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    let noise = |number: u64| {
+        let byte =
+            |at: u64| tandem_routing::digest::row_hash(&at.to_be_bytes(), &[number as u8]) as u8;
+        StoredPiece { audio: (0..8_000).map(byte).collect(), ..sound(number, |_| 0.0) }
+    };
+    files.append(id(), b"about", (0..120).map(noise).collect()).unwrap();
+    let bytes = || fs::metadata(files.folder.path(id())).unwrap().len();
+    assert!(!is_compact(bytes(), Millis(60_000)));
+    compact(&files, 60_000);
+    assert!(bytes() * 60 <= 12_000_000 && is_compact(bytes(), Millis(60_000)), "{}", bytes());
+}
+
+// Goal: an erased stretch leaves a compact file too, and little around it goes with it (V2).
+#[test]
+fn an_erased_stretch_leaves_a_compact_file() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    files.append(id(), b"about", (0..30).map(|number| sound(number, voice)).collect()).unwrap();
+    compact(&files, 15_000);
+    files.erase(id(), &[stretch(9_010, 11_010)]).unwrap();
+    let audio = played(&files, 15_000);
+    assert_eq!(power(&audio, 9_010..11_010), 0.0);
+    assert!(power(&audio, 8_900..8_980) > 1e6 && power(&audio, 11_150..11_250) > 1e6);
+}
+
+// Goal: an erasure that comes while a file is compacted is not undone (V2).
+#[test]
+fn compacting_gives_way_to_an_erasure() {
+    let root = tempfile::tempdir().unwrap();
+    let files = files(&root, ClusterKey::new([1; 32]));
+    files.append(id(), b"about", (0..4).map(|number| sound(number, voice)).collect()).unwrap();
+    let contents = files.contents(id()).unwrap().unwrap();
+    let pieces = compact_pieces(&contents, Millis(2_000)).unwrap().unwrap();
+    files.erase(id(), &[stretch(500, 1_500)]).unwrap();
+    files.replace(id(), &contents, pieces).unwrap();
+    assert_eq!(power(&played(&files, 2_000), 500..1_500), 0.0);
 }

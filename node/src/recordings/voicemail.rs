@@ -183,6 +183,7 @@ impl Store {
             copies.iter().find(|(holder, _)| *holder == node).map(|(_, copy)| copy.fingerprint);
         let others = copies.iter().filter(|(_, copy)| Some(copy.fingerprint) != own);
         let request = wire::FetchRequest {
+            from_storage: false,
             file: Some(id.into()),
             from_nodes: others.map(|(node, _)| node.0).collect(),
         };

@@ -8,13 +8,11 @@ use super::kind::Kind;
 use crate::{
     cluster::{
         consensus::Core,
-        storage::{GROUP, first_in, read_aside},
+        storage::{GROUP, first_in, read_aside, retention::EVENTS_KEPT},
     },
     node_config::NodeConfig,
 };
 
-/// The limit of `cluster/storage/retention.rs`. A test keeps the two equal.
-const EVENTS_KEPT: u64 = 4_000_000;
 const HOUR_MS: u64 = 3_600_000;
 
 /// The events that a node has.
@@ -87,15 +85,5 @@ mod tests {
             let warning = kept.warning("lon-1", needed_hours);
             assert_eq!(warning.is_some(), is_warned, "{kept:?}: {warning:?}");
         }
-    }
-
-    // Goal: the warning is about the limit that is in force.
-    #[test]
-    fn the_limit_is_that_of_retention() {
-        let declared = |source: &'static str| {
-            source.lines().find_map(|line| Some(line.split_once("const EVENTS_KEPT: ")?.1))
-        };
-        let in_force = declared(include_str!("../cluster/storage/retention.rs"));
-        assert_eq!(declared(include_str!("events.rs")), in_force);
     }
 }

@@ -181,7 +181,9 @@ fn other_live_filter() -> String {
 }
 
 pub(super) fn other_live(job: &mut Job<'_>) -> Done {
-    run_live(job, &other_live_filter())
+    // Without a server only its own tests fail.
+    let installed = outside::install_servers();
+    run_live(job, &other_live_filter()).and(installed)
 }
 
 pub(super) fn list_other_live(job: &Job<'_>) -> Result<Vec<TestId>, Failure> {

@@ -100,7 +100,8 @@ function Erase({ id }) {
       ...(from === "" ? {} : { from_ms: Math.floor(Number(from) * 1_000) }),
       ...(to === "" ? {} : { to_ms: Math.ceil(Number(to) * 1_000) }),
     };
-    return t.recordings.erased((await change("Recordings.Erase", { id, ...stretch, tenant: tenant() })).sites_behind);
+    const reply = await change("Recordings.Erase", { id, ...stretch, tenant: tenant() });
+    return t.recordings.erased([...reply.sites_behind, reply.storage_behind].filter(Boolean));
   };
   const second = { type: "number", min: 0, step: "any" };
   return dialogForm(
@@ -134,7 +135,7 @@ function recordingCard(recording) {
         [t.common.state, recordingState(recording)],
         [t.recordings.length, duration(recording.length_ms)],
         [t.recordings.told, word(recording.caller_was_told ? "yes" : "no")],
-        [t.recordings.copies, recording.sites.join(", ")],
+        [t.recordings.copies, recording.storage || recording.sites.join(", ")],
         [t.recordings.keptUntil, recording.expires_utc_ms ? dateAndTime(recording.expires_utc_ms) : ""],
       ])}
       <${Playback} key=${version} recording=${recording} />

@@ -26,7 +26,10 @@ use crate::{
     node::Duty,
     outgoing::{OutgoingCommand, registers::RegisterCommand},
     prompt::PromptCommand,
-    recording::{RecordingCommand, Stretch},
+    recording::{
+        RecordingCommand, Stretch,
+        storage::{Place, StorageCommand},
+    },
     schedule::{Phase, ScheduleCommand},
 };
 
@@ -279,6 +282,28 @@ impl Machine {
                         ),
                     )
                 }
+                RecordingCommand::Storage(ref command) => match &**command {
+                    StorageCommand::Put(settings) => {
+                        let Place { endpoint, bucket, prefix, .. } = &settings.place;
+                        let asked = [
+                            ("place", text(format!("{endpoint}/{bucket}/{prefix}"))),
+                            ("key_id", text(&settings.key_id)),
+                            ("site", texts(&settings.site)),
+                            ("takes", text(format!("{:?}", settings.takes).to_lowercase())),
+                            ("generation", Value::Whole(settings.claim.generation.into())),
+                        ];
+                        (TenantId::CLUSTER, named("storage", &settings.name, asked))
+                    }
+                    StorageCommand::Remove { name, .. } => {
+                        (TenantId::CLUSTER, named("storage", name, [("removed", text("yes"))]))
+                    }
+                    StorageCommand::Report { .. }
+                    | StorageCommand::ReportErasureSent { .. }
+                    | StorageCommand::SkipOrdinals(_)
+                    | StorageCommand::RepeatErasure { .. } => {
+                        return (TenantId::CLUSTER, Vec::new());
+                    }
+                },
                 RecordingCommand::ReportStored(_)
                 | RecordingCommand::Adopt(_)
                 | RecordingCommand::ReportStore(_) => return (TenantId::CLUSTER, Vec::new()),

@@ -138,14 +138,25 @@ impl Machine {
         tenant: TenantId,
         spellings: &[CallerNumber],
     ) -> Result<(), Rejection> {
+        self.check_room_for_erasure()?;
+        self.erase_caller_up_to(tenant, spellings, self.now())?;
+        self.tell_storages_of_erasure(tenant, spellings);
+        Ok(())
+    }
+
+    pub(crate) fn erase_caller_up_to(
+        &mut self,
+        tenant: TenantId,
+        spellings: &[CallerNumber],
+        asked: ClusterTime,
+    ) -> Result<(), Rejection> {
         if self.erasures.iter().filter(|row| row.tenant == tenant).count() >= ERASURES_MAX {
             let what = "erasures that a node has not carried out yet".to_owned();
             return Err(Rejection::LimitReached { what, limit: ERASURES_MAX as u64 });
         }
         self.queue.erase_in_tables(tenant, spellings);
         self.erase_in_tables(tenant, spellings);
-        let (id, asked, spellings) =
-            (self.queue.counters().ordinal, self.now(), spellings.to_vec());
+        let (id, spellings) = (self.queue.counters().ordinal, spellings.to_vec());
         self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });
         Ok(())
     }

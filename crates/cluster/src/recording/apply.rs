@@ -235,6 +235,7 @@ impl Machine {
                 self.unfit_stores.insert(UnfitStore { node: proposer, cause })
             }
             RecordingCommand::ReportStore(None) => _ = self.unfit_stores.remove(&proposer),
+            RecordingCommand::Storage(ref command) => return self.storage_command(command),
             RecordingCommand::Hold { contact, .. } => self.add_fact(contact, &Fact::Held),
             RecordingCommand::LiftHold { contact, .. } => self.add_fact(contact, &Fact::HoldLifted),
             RecordingCommand::Erase { tenant, contact, stretch, ref frees } => {

@@ -10,7 +10,10 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-use super::{About, DAY_MS, Scene, Stretch};
+use super::{
+    About, DAY_MS, Scene, Stretch,
+    sent::{News, Sent},
+};
 use crate::ids::{ContactId, GroupId, NodeId, Ordinal, TenantId};
 
 const FORMAT: u8 = 1;
@@ -26,6 +29,7 @@ pub enum Fact {
     HoldLifted,
     /// It has no effect under a hold.
     Erased(Stretch),
+    Storage(News),
 }
 
 /// A recording that has ended.
@@ -53,6 +57,8 @@ pub struct Entry {
     pub stored: Option<Stored>,
     pub is_held: bool,
     pub erased: Vec<Stretch>,
+    /// `None` while no storage has anything of it.
+    pub sent: Option<Sent>,
 }
 
 /// What all keys of one recording's facts begin with.
@@ -97,6 +103,9 @@ impl Entry {
         match fact {
             // Two nodes may adopt one recording.
             Fact::Made(made) => drop(self.made.get_or_insert(made)),
+            // A repair of the nodes' copies has come too late.
+            Fact::Stored(_) if self.in_storage().is_some() => {}
+            Fact::Storage(news) => self.add_news(news),
             Fact::Stored(stored) => self.stored = Some(stored),
             Fact::Held => self.is_held = true,
             Fact::HoldLifted => self.is_held = false,

@@ -8,6 +8,8 @@ pub mod catalog;
 mod keepers;
 pub mod monitoring;
 mod outages;
+pub mod sent;
+pub mod storage;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
@@ -152,6 +154,7 @@ pub enum RecordingCommand {
         /// What the quota gets back.
         frees: Option<RecordedDay>,
     },
+    Storage(Box<storage::StorageCommand>),
 }
 
 /// What has happened to a recording, for the feed. Appended to, never reordered.

@@ -27,4 +27,5 @@ mod refounding;
 mod refusals;
 mod registers;
 mod samples;
+mod storage;
 mod trunks;

@@ -12,7 +12,7 @@ use crate::{
     limits::SITE_WEIGHT_MAX,
     versions::{
         ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
-        REACH_SINCE, RECORDING_SINCE, TELEPHONY_SINCE,
+        REACH_SINCE, RECORDING_SINCE, STORAGE_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -62,9 +62,13 @@ settings! { TENANT:
     /// How long all of the tenant's recordings may be together, in seconds. At the quota no further one begins.
     QUOTA_RECORDINGS_S = Setting::new("recordings_s", COUNT)
         .unset_means("no quota").option("recording-seconds").since(RECORDING_SINCE);
-    /// The sites whose nodes may store the tenant's recordings. Without any, all sites may.
+    /// The sites whose nodes and storages may keep the tenant's recordings. Without any, all sites may.
     RECORDING_SITES = Setting::new("recording_sites", List(&Name(Some(Kind::Site)), Order::Unique, 64))
         .option("recording-site").since(RECORDING_SINCE);
+    /// Compacts the tenant's recordings with Opus, from 58 MB an hour to less than 12. That cannot be undone. It also
+    /// applies to earlier ones that are on the nodes' disks and under no legal hold.
+    COMPACT_RECORDINGS = Setting::new("compact_recordings", Shape::Flag)
+        .option("compact-recordings").since(STORAGE_SINCE);
     /// Tells agents, by a beep and at their desk, when a supervisor listens.
     TELL_AGENTS = Setting::new("tell_agents", Shape::Flag).option("tell-agents").since(RECORDING_SINCE);
     /// The countries whose numbers are national, as `+44`. Agents may call those, except premium numbers. Without a

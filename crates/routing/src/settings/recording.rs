@@ -96,6 +96,17 @@ impl State {
         })
     }
 
+    /// True when the tenant allows every site, and so also a storage that is at none of them.
+    #[must_use]
+    pub fn may_keep_recordings_anywhere(&self, tenant: TenantId) -> bool {
+        self.of_tenant(tenant, &center::RECORDING_SITES).is_none()
+    }
+
+    #[must_use]
+    pub fn compacts_recordings(&self, tenant: TenantId) -> bool {
+        self.of_tenant(tenant, &center::COMPACT_RECORDINGS).is_some()
+    }
+
     #[must_use]
     pub fn tells_agents(&self, tenant: TenantId) -> bool {
         self.of_tenant(tenant, &center::TELL_AGENTS).is_some()

@@ -184,6 +184,8 @@ pub enum TableTag {
     WebhookHeader = 115,
     LegStreams = 116,
     EncryptedTestCalls = 117,
+    Storage = 118,
+    UnsentErasure = 119,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

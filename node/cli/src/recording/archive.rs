@@ -155,6 +155,7 @@ async fn follow(
         counts.removed += 1;
     }
     let has_audio = !recording.sites.is_empty()
+        || !recording.storage.is_empty()
         || !recording
             .marks
             .iter()

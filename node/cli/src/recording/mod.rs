@@ -352,6 +352,10 @@ fn remarks(recording: &api::Recording) -> String {
 fn details(recording: &api::Recording) -> String {
     let expires =
         if recording.expires_utc_ms == 0 { "-".to_owned() } else { time(recording.expires_utc_ms) };
+    let copies = match recording.storage.as_str() {
+        "" => or_dash(&recording.sites.join(", ")),
+        storage => format!("storage {storage}"),
+    };
     let facts = [
         ("contact", recording.contact.clone()),
         ("state", format!("{}{}", recording.state, or_nothing(&remarks(recording)))),
@@ -361,7 +365,7 @@ fn details(recording: &api::Recording) -> String {
         ("began", time(recording.began_utc_ms)),
         ("length", position(recording.length_ms)),
         ("expires", expires),
-        ("copies", or_dash(&recording.sites.join(", "))),
+        ("copies", copies),
     ];
     let facts: String = facts.iter().map(|(name, value)| format!("{name:<8} {value}\n")).collect();
     let marks = recording.marks.iter().map(|mark| {
@@ -392,12 +396,23 @@ async fn erase(
         output::confirm()?;
     }
     let reply = session.change(&request, RecordingsClient::erase).await?;
-    output::print(form, &reply, |reply| match reply.sites_behind.as_slice() {
-        [] => "erased at every node".to_owned(),
-        sites => format!(
-            "erased; nodes at {} could not confirm it, and erase it as soon as they can",
-            sites.join(", ")
-        ),
+    output::print(form, &reply, |reply| {
+        let nodes = match reply.sites_behind.as_slice() {
+            [] => "erased at every node".to_owned(),
+            sites => format!(
+                "erased; nodes at {} could not confirm it, and erase it as soon as they can",
+                sites.join(", ")
+            ),
+        };
+        match reply.storage_behind.as_str() {
+            "" => nodes,
+            "(forgotten)" => format!(
+                "{nodes}; but the audio is in a storage that was removed with --forget, and stays there until you put that again"
+            ),
+            storage => format!(
+                "{nodes}; the storage {storage} has not confirmed it yet, and `tandem storage list` shows what waits"
+            ),
+        }
     })
 }
 

@@ -2,6 +2,7 @@
 
 pub mod quorum;
 mod reseal;
+mod upgrade;
 
 use std::{
     collections::BTreeMap,
@@ -46,6 +47,7 @@ use crate::{
             takes_calls::{self, Answer, Takes},
         },
         transport::micros,
+        upgrade::{Course, add_to_backup, is_held},
     },
     rpc::cluster_server::Cluster,
 };
@@ -139,6 +141,7 @@ impl Cluster for Api {
         let is_alone = as_of.alone.is_some();
         reply.away_sites = away_sites(&core);
         reply.warnings = self.support.warnings.all();
+        reply.upgrade_is_held = is_held(self.membership.config()).await;
         reply.site_awaiting_order = crate::cluster::alone::order::site_awaiting_order(&core)
             .map(|site| site.to_string())
             .unwrap_or_default();
@@ -217,6 +220,20 @@ impl Cluster for Api {
         self.reseal_all(&request.get_ref().key_check).await.map(Response::new)
     }
 
+    async fn hold_upgrade(
+        &self,
+        _: Request<api::UpgradeRequest>,
+    ) -> Result<Response<api::UpgradeReply>, Status> {
+        self.decide_upgrade(Course::Hold).await.map(Response::new)
+    }
+
+    async fn finish_upgrade(
+        &self,
+        _: Request<api::UpgradeRequest>,
+    ) -> Result<Response<api::UpgradeReply>, Status> {
+        self.decide_upgrade(Course::Finish).await.map(Response::new)
+    }
+
     async fn drain(
         &self,
         request: Request<api::DrainRequest>,
@@ -250,6 +267,7 @@ impl Cluster for Api {
         }
         // A node that is cut off still has a complete, older state.
         let behind = !catches_up(&core).await;
+        let made = jiff::Timestamp::now();
         let copied = core.store.backup(&directory).await;
         let report = copied.map_err(|error| {
             let why = match &error {
@@ -262,7 +280,15 @@ impl Cluster for Api {
             ))
         })?;
         self.recordings.add_to_backup(&core, &directory).await.map_err(|error| Status::failed_precondition(format!("the backup failed at its voicemail ({error}), but the node keeps running; check [node] backup_dir and recordings_dir")))?;
+        add_to_backup(self.membership.config(), &directory).await.map_err(|error| Status::failed_precondition(format!("the backup is in {}, but lacks the hold of the upgrade ({error}); check [node] backup_dir", directory.display())))?;
         tracing::info!(directory = %directory.display(), rows = report.rows, behind, "backed up");
+        // An old state must not pass for the storage's last backup.
+        let storages = if behind {
+            Ok(Vec::new())
+        } else {
+            crate::backups::sending::note(&core, &directory, made).await
+        };
+        let storages = storages.map_err(|error| Status::failed_precondition(format!("the backup is in {}, but it will not be sent to a storage ({error}); check [node] backup_dir", directory.display())))?;
         self.note_done(Thing::named("backup", name, [("node", Value::Whole(core.member.node.0))]));
         Ok(Response::new(BackupReply {
             node: core.member.node.0,
@@ -270,6 +296,7 @@ impl Cluster for Api {
             index: report.last.max(report.applied).map_or(0, |last| last.index),
             rows: report.rows,
             behind,
+            storages,
         }))
     }
 }

@@ -1,7 +1,7 @@
 //! Asks the log to erase a caller, and tells how far the nodes are with that.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     ops::ControlFlow,
     time::{Duration, Instant},
 };
@@ -149,9 +149,26 @@ impl Api {
                     id: row.id.0,
                     ago_ms: view.now.since(row.asked).0,
                     nodes_behind: names.collect(),
+                    storages_behind: Vec::new(),
                 }
             });
-            Ok(shown.collect())
+            let mut shown: BTreeMap<u64, api::Erasure> = shown.map(|row| (row.id, row)).collect();
+            for storage in machine.storages().iter() {
+                for row in
+                    machine.unsent_erasures(storage.id()).filter(|row| row.tenant == view.tenant)
+                {
+                    let (id, ago_ms) = (row.id.0, view.now.since(row.note.asked).0);
+                    let erasure = shown.entry(id).or_insert_with(|| api::Erasure {
+                        id,
+                        ago_ms,
+                        ..<_>::default()
+                    });
+                    if self.caller.limit().is_none() {
+                        erasure.storages_behind.push(storage.settings.name.to_string());
+                    }
+                }
+            }
+            Ok(shown.into_values().collect())
         };
         let (as_of, erasures) = self.look(&asked.tenant, asked.consistency, list).await?;
         Ok(api::ListErasuresReply { as_of: Some(as_of), erasures })

@@ -142,6 +142,7 @@ impl Api {
             sites_server::SitesServer,
             skills_server::SkillsServer,
             statistics_server::StatisticsServer,
+            storages_server::StoragesServer,
             tenants_server::TenantsServer,
             tokens_server::TokensServer,
             trunks_server::TrunksServer,

@@ -22,12 +22,15 @@ use tonic::{Request, Response, Status};
 
 use super::{Api, contacts::contact_id, live::Updates, read::View};
 use crate::{
-    api::reason::limit_reached, cluster::storage::catalog, recordings::render::Stereo,
+    api::reason::limit_reached,
+    cluster::{consensus::Core, storage::catalog},
+    recordings::render::Stereo,
     rpc::recordings_server::Recordings,
 };
 
 /// A reader who takes nothing for so long loses their place.
 const READ_WITHIN: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 const CURRENT: i32 = api::Consistency::Linearizable as i32;
 
 /// A recording of the asked tenant.
@@ -73,6 +76,22 @@ impl Api {
     }
 }
 
+/// Waits for the storage to carry out a recording's erasures. True when it has not in this time.
+async fn is_erasure_unsent(core: &Core, contact: ContactId, within: Duration) -> bool {
+    let until_sent = async {
+        let is_sent = |entry: Entry| !entry.is_erasure_unsent();
+        while !catalog::settled_entry(&core.store, contact)
+            .await
+            .ok()
+            .flatten()
+            .is_some_and(is_sent)
+        {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    };
+    tokio::time::timeout(within, until_sent).await.is_err()
+}
+
 fn held(id: ContactId) -> Status {
     Status::failed_precondition(format!(
         "the recording of {id} is under a legal hold, so nothing was erased; `tandem recording hold {id} --lift` ends the hold"
@@ -113,7 +132,7 @@ impl Recordings for Api {
             return Err(Status::not_found(format!("the recording of {id} was erased")));
         }
         let place = self.streams.place(self.caller.limit())?;
-        let pieces = self.recordings.pieces(&core, id).await?;
+        let pieces = self.recordings.pieces(&core, id, &entry).await?;
         let mut pieces = pieces.ok_or_else(|| {
             Status::failed_precondition(if entry.stored.as_ref().is_some_and(|stored| stored.copies.is_empty()) {
 format!("no audio of {id} is stored: none has reached its relay, or no node could keep it")
@@ -143,7 +162,7 @@ format!("no node that answers has audio of {id}; `tandem recording show {id}` sa
                         while let Some(chunk) = stereo.chunk_before(piece.start) {
                             send(None, chunk).await?;
                         }
-                        stereo.add(piece);
+                        stereo.add(piece).map_err(|error| Status::data_loss(error.to_string()))?;
                     }
                 }
                 while let Some(chunk) = stereo.chunk_before(u64::MAX) {
@@ -218,9 +237,17 @@ format!("no node that answers has audio of {id}; `tandem recording show {id}` sa
         if !entry.is_erased() && !entry.erased.contains(&stretch) {
             return Err(held(contact));
         }
-        let behind = self.recordings.erase_everywhere(&core, contact, self.within() / 2).await;
+        let (behind, is_in_storage) = tokio::join!(
+            self.recordings.erase_everywhere(&core, contact, self.within() / 2),
+            is_erasure_unsent(&core, contact, self.within() / 2)
+        );
+        let storage_behind = if is_in_storage { shown.storage.clone() } else { String::new() };
         let sites_behind = core.store.read(|replica, _| shown::sites(&replica.0, &behind));
-        Ok(Response::new(api::EraseRecordingReply { recording: Some(shown), sites_behind }))
+        Ok(Response::new(api::EraseRecordingReply {
+            recording: Some(shown),
+            sites_behind,
+            storage_behind,
+        }))
     }
 
     async fn hold(

@@ -13,6 +13,9 @@ use tandem_routing::name::Name;
 
 use crate::api::tenancy::SOMEBODY;
 
+/// Stands for the name of a storage that was removed with its recordings.
+const FORGOTTEN: &str = "(forgotten)";
+
 /// The site of each of these nodes.
 pub(super) fn sites(machine: &Machine, nodes: &[NodeId]) -> Vec<String> {
     let site = |node| {
@@ -63,6 +66,10 @@ pub(super) fn recording(machine: &Machine, made: &Made, entry: &Entry) -> api::R
             agents.push(mark.name.clone());
         }
     }
+    let storage = entry.in_storage().map(|sent| match machine.storages().get(&sent.storage) {
+        Some(row) => row.settings.name.to_string(),
+        None => FORGOTTEN.to_owned(),
+    });
     api::Recording {
         contact: about.contact.to_string(),
         state: state.to_owned(),
@@ -80,7 +87,10 @@ pub(super) fn recording(machine: &Machine, made: &Made, entry: &Entry) -> api::R
         held: entry.is_held,
         caller_was_told: about.was_told,
         sites: sites(machine, &copies),
-        short_of_copies: !entry.is_erased() && machine.is_short_of_copies(about.tenant, &copies),
+        short_of_copies: !entry.is_erased()
+            && storage.is_none()
+            && machine.is_short_of_copies(about.tenant, &copies),
+        storage: storage.unwrap_or_default(),
         marks,
     }
 }

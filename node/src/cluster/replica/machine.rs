@@ -1,16 +1,16 @@
 //! The replicated machine of `crates/cluster` behind the store's trait.
 
-use tandem_cluster::ids::TenantId;
 use tandem_cluster::{
-    ids::GroupId,
+    ids::{ContactId, GroupId, TenantId},
     loading::{LoadError, Loading},
     machine::{Effect, Machine},
+    recording::catalog,
 };
 use tandem_raft_store as store;
 use tandem_routing::{
     command::Event,
     entity::EndReason,
-    table::{RowChange, Was},
+    table::{RowChange, TableTag, Was, table_byte},
 };
 
 /// openraft with our types.
@@ -27,6 +27,8 @@ pub enum Notice {
     Effect(Effect),
     /// Something that happened in the queue.
     Event(Event),
+    /// The catalog has a new fact of this recording.
+    Catalog(ContactId),
 }
 
 /// An entry that this program cannot read stops the node: going on would diverge (invariant R7).
@@ -79,12 +81,18 @@ impl store::Machine for Replica {
             Event::ContactEnded { contact, .. } => contact.tenant != TenantId::TESTS,
             _ => true,
         };
+        let facts = applied
+            .history
+            .iter()
+            .filter(|row| table_byte(&row.key) == Some(TableTag::Catalog as u8));
+        let recordings = facts.filter_map(|row| Some(catalog::read_key(GroupId(0), &row.key)?.0));
         let effects = applied
             .events
             .into_iter()
             .filter(is_real)
             .map(Notice::Event)
             .chain(applied.effects.into_iter().map(Notice::Effect))
+            .chain(recordings.map(Notice::Catalog))
             .collect();
         let ranges = applied.outcomes.ranges().collect::<Vec<_>>();
         let outcomes = bytes::Bytes::from(applied.outcomes.into_bytes());

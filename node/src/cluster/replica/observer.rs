@@ -10,7 +10,7 @@ use std::{
 use parking_lot::Mutex;
 use tandem_cluster::{
     figures::refusals::{Tallies, TallyId},
-    ids::{Epoch, LegId, NodeId},
+    ids::{ContactId, Epoch, LegId, NodeId},
     machine::Effect,
 };
 use tandem_raft_store::{ApplyObserver, LogId};
@@ -28,6 +28,16 @@ pub struct ChangedLegs {
     /// These changed.
     pub legs: BTreeSet<LegId>,
 }
+
+/// Recordings of which the catalog has learned something since they were last taken.
+#[derive(Debug, Default)]
+pub(crate) struct TouchedRecordings {
+    /// There are more than these: a snapshot was installed, or nobody has taken them for long.
+    pub(crate) all: bool,
+    pub(crate) contacts: BTreeSet<ContactId>,
+}
+
+const TOUCHED_MAX: usize = 100_000;
 
 /// Decisions that this process has applied, for metrics.
 #[derive(Debug, Clone)]
@@ -58,6 +68,7 @@ impl Refusals {
 pub struct Observed {
     node: NodeId,
     changed: Mutex<ChangedLegs>,
+    touched: Mutex<TouchedRecordings>,
     /// Wakes the task that takes the changed legs.
     pub legs: Notify,
     /// The latest epoch of this node that has ended.
@@ -80,6 +91,7 @@ impl Observed {
         Self {
             node,
             changed: Mutex::new(ChangedLegs { all: true, legs: BTreeSet::new() }),
+            touched: Mutex::default(),
             legs: Notify::new(),
             epoch_ended: watch::Sender::new(None),
             digest: watch::Sender::new(None),
@@ -102,6 +114,20 @@ impl Observed {
     #[must_use]
     pub fn take_legs(&self) -> ChangedLegs {
         std::mem::take(&mut self.changed.lock())
+    }
+
+    /// Has the sweep look at a recording soon.
+    pub(crate) fn touch(&self, contact: ContactId) {
+        let mut touched = self.touched.lock();
+        if touched.contacts.len() < TOUCHED_MAX {
+            touched.contacts.insert(contact);
+        } else {
+            touched.all = true;
+        }
+    }
+
+    pub(crate) fn take_touched(&self) -> TouchedRecordings {
+        std::mem::take(&mut self.touched.lock())
     }
 
     /// An entry of a lone site's copy was synced. What it says about epochs and digests is not about the cluster.
@@ -177,6 +203,7 @@ impl ApplyObserver<Notice> for Observer {
                     self.0.see(effect);
                 }
                 Notice::Event(event) => self.0.count(event),
+                Notice::Catalog(contact) => self.0.touch(*contact),
             }
         }
         if legs {
@@ -187,6 +214,7 @@ impl ApplyObserver<Notice> for Observer {
 
     fn replaced(&self, position: LogId) {
         self.0.changed.lock().all = true;
+        self.0.touched.lock().all = true;
         self.0.legs.notify_one();
         self.0.applied.send_replace(position.index);
     }

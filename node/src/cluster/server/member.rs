@@ -393,7 +393,7 @@ impl Membership {
         let kept_for = self.config.node.history_kept_for();
         self.run_vital("the clock", keep_clock(core()));
         self.run_vital("the heartbeat", heartbeats::run(core()));
-        self.run_vital("the leader's task", leader::run(core()));
+        self.run_vital("the leader's task", leader::run(core(), Arc::clone(&self.config)));
         tokio::spawn(tell_leaders(core()));
         self.run_vital("the snapshot task", snapshots::keep(core()));
         let data_dir = self.config.node.data_dir.clone();
@@ -403,6 +403,7 @@ impl Membership {
         self.run_vital("the task that reports digests", registration::report_digests(core()));
         tokio::spawn(retention::keep(core(), Arc::clone(&self.config), disk_bytes));
         tokio::spawn(schedules::run(core()));
+        tokio::spawn(crate::cluster::upgrade::keep(core(), Arc::clone(&self.config)));
         tokio::spawn(scrub::keep(core().store.clone()));
         tokio::spawn(history::keep_whole(core(), kept_for));
         let (stints, exit) =

@@ -26,6 +26,7 @@ use crate::{
         storage::history,
         tasks::registration,
         transport::{Claim, codec, not_leader},
+        upgrade,
     },
     rpc::{attestation_server::Attestation, peer_server::Peer},
     tls::{require_name, require_role},
@@ -248,6 +249,15 @@ impl Peer for PeerService {
     ) -> Result<Response<wire::HistoryReply>, Status> {
         let core = self.core(&request)?;
         history::page(&core, request.into_inner()).await.map(Response::new)
+    }
+
+    async fn upgrade(
+        &self,
+        request: Request<wire::UpgradeDecision>,
+    ) -> Result<Response<wire::UpgradeDecision>, Status> {
+        self.core(&request)?;
+        let kept = upgrade::adopt(self.membership.config(), request.into_inner().into()).await?;
+        Ok(Response::new(kept.into()))
     }
 
     async fn takes_calls(

@@ -44,6 +44,7 @@ pub fn refound(
     if let Some(later) = later {
         state.0.learn_calls(later);
     }
+    state.0.refound_storages(gap.origin.utc);
     let state = state.0.refounded(cluster, &founder, calls).map_err(|rejection| {
         format!("node {} cannot found a cluster on this state: {rejection}", config.node.id)
     })?;

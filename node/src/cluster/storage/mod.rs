@@ -8,7 +8,7 @@ pub(crate) mod figures;
 pub(crate) mod history;
 pub(crate) mod lanes;
 pub(crate) mod registers;
-pub(super) mod retention;
+pub(crate) mod retention;
 pub(super) mod scrub;
 pub(super) mod snapshots;
 

@@ -27,7 +27,7 @@ use crate::{
 
 /// Events kept at one node.
 /// At the limit: the oldest are dropped.
-const EVENTS_KEPT: u64 = 4_000_000;
+pub(crate) const EVENTS_KEPT: u64 = 4_000_000;
 /// Share of the disk for the voicemails of ended contacts, in percent.
 /// At the limit: the oldest are dropped.
 const VOICEMAIL_DISK_PERCENT_MAX: u64 = 50;

@@ -21,7 +21,9 @@ use crate::{
     cluster::{
         consensus::Core,
         members::{leadership, removal, roles},
+        upgrade,
     },
+    node_config::Config,
     ticks,
 };
 
@@ -31,7 +33,7 @@ const PROPOSE_WITHIN: Duration = Duration::from_secs(5);
 const WATCH_EVERY: Duration = Duration::from_millis(100);
 
 /// Does the leader's work whenever this node leads; ends with Raft.
-pub(crate) async fn run(core: Arc<Core>) {
+pub(crate) async fn run(core: Arc<Core>, config: Arc<Config>) {
     let mut wakeups = Wakeups::begin(&core);
     let silence_max = silence_max(&core);
     let mut term: Option<Leader> = None;
@@ -54,7 +56,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         if core.proposer.epoch().is_some() {
             registered_at = now;
         }
-        propose_due(&core, leader, &interruptions).await;
+        propose_due(&core, &config, leader, &interruptions).await;
         // An unregistered leader can propose nothing, and its registration may be refused for ever.
         let unregistered = now - leader.undisturbed_since().max(registered_at)
             > Duration::from_millis(core.config.lease_ms);
@@ -132,13 +134,22 @@ fn clocks(core: &Core, interruptions: &Mutex<Interruptions>) -> Clocks {
 }
 
 /// Proposes what is due entry by entry, until the leader's loop must attend to other things.
-async fn propose_due(core: &Arc<Core>, leader: &mut Leader, interruptions: &Mutex<Interruptions>) {
+async fn propose_due(
+    core: &Arc<Core>,
+    config: &Config,
+    leader: &mut Leader,
+    interruptions: &Mutex<Interruptions>,
+) {
     let begun = Instant::now();
     loop {
         let clocks = clocks(core, interruptions);
-        let all = core
+        let mut all = core
             .store
             .read(|replica, _| leader.look(clocks, &replica.0, &mut core.lease_table.lock()));
+        // A hold reaches the marker before it reaches the log.
+        if all.contains(&Due::MachineVersion) && upgrade::is_held(config).await {
+            all.retain(|due| *due != Due::MachineVersion);
+        }
         // After a refusal or without a quorum, wait for the next wake-up: an immediate retry would fail too.
         let mut goes_on = !all.is_empty();
         for due in all {

@@ -2,6 +2,7 @@
 //! leader's side of a renewal, and the orderly stop.
 
 use std::{
+    convert::Infallible,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -25,6 +26,7 @@ use crate::{
         liveness::{Health, LEG_IDS, Moment, Progress, ProgressWatch, Registration},
         members::leadership,
         replica::{Replica, system_utc},
+        upgrade,
     },
     exit::Exit,
     node_config::Config,
@@ -35,6 +37,8 @@ use crate::{
 const REGISTER_WITHIN: Duration = Duration::from_secs(3);
 /// Pause before another try while the node lacks the log or its admission.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
+/// How often a node looks whether the log has the machine version that it supports.
+const VERSION_REPORTED_EVERY: Duration = Duration::from_millis(500);
 /// Renewals, and checks of this node's progress, in the length of one lease.
 const RENEWALS_PER_LEASE: u32 = 5;
 /// How long a node that has just registered waits for the leader to set the cluster's clock, before it takes calls.
@@ -61,11 +65,14 @@ pub(crate) async fn run(
     let mut calls = ProgressWatch::default();
     loop {
         until_calls_are_served(&core, &mut calls).await?;
-        let grant = register(&core, &config).await?;
+        let (grant, said) = register(&core, &config).await?;
         tracing::info!(epoch = %grant.epoch, "registered with the cluster");
         core.proposer.begin_epoch(grant.epoch);
         registrations.send_replace(Some(grant));
-        renew_until_ended(&core, grant.epoch, &mut calls).await?;
+        tokio::select! {
+            ended = renew_until_ended(&core, grant.epoch, &mut calls) => ended?,
+            never = keep_version_reported(&core, &config, said) => match never {},
+        }
         core.lease.ended();
         core.proposer.end_epoch();
         registrations.send_replace(None);
@@ -175,7 +182,27 @@ pub(crate) async fn close(core: &Core) {
     }
 }
 
-async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
+/// Tells the log when a hold of the upgrade begins or ends. A registration that is repeated keeps its epoch.
+async fn keep_version_reported(core: &Core, config: &Config, said: RegisterNode) -> Infallible {
+    let mut looks = ticks::every(VERSION_REPORTED_EVERY);
+    loop {
+        looks.tick().await;
+        let supports = upgrade::supports(core, config).await;
+        let is_due = core.store.read(|replica, _| {
+            let row = replica.0.nodes().get(&said.node);
+            row.is_some_and(|row| row.boot == said.boot && row.is_up() && row.supports != supports)
+        });
+        if is_due && core.lease.is_held() && !core.alone.is_serving() {
+            let again =
+                Command::RegisterNode(RegisterNode { supports, leg_ids: 1, ..said.clone() });
+            let outcome = core.proposer.propose_unregistered(again, REGISTER_WITHIN).await;
+            tracing::debug!(supports, ?outcome, "this node has reported its machine version");
+        }
+    }
+}
+
+/// Returns what the log has granted, and what this node has said of itself.
+async fn register(core: &Core, config: &Config) -> Result<(Registration, RegisterNode), Exit> {
     let known = core.store.read(|replica, _| {
         replica.0.nodes().get(&core.member.node).map_or(Epoch(0), |row| row.epoch)
     });
@@ -202,22 +229,30 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
             continue;
         }
         // What a node may say of itself depends on the machine version, which a newcomer knows only now.
-        let register = register_command(core, config, boot);
+        let register = register_command(core, config, boot, upgrade::supports(core, config).await);
         let command = if core.alone.is_serving() {
-            core.store.read(|replica, _| replica.0.registration_alone(register))
+            core.store.read(|replica, _| replica.0.registration_alone(register.clone()))
         } else {
-            Command::RegisterNode(register)
+            Command::RegisterNode(register.clone())
         };
         let tried = core.proposer.propose_unregistered(command, REGISTER_WITHIN).await;
         match tried {
             Ok(Ok(Reply::Registered { epoch, first_leg })) => {
-                return Ok(Registration { epoch, first_leg });
+                return Ok((Registration { epoch, first_leg }, register));
             }
             Ok(Err(
                 rejection @ (Rejection::DiskMustMatch { .. } | Rejection::NodeMustNotBeRemoved(_)),
             )) => return Err(Exit::Identity(rejection.to_string())),
             Ok(Err(Rejection::NodeMustBeTrusted { index, .. })) => {
                 return Err(Exit::Diverged { index });
+            }
+            Ok(Err(Rejection::NodeMustSupportVersion { in_force, .. }))
+                if in_force <= MACHINE_VERSION =>
+            {
+                tracing::info!(
+                    in_force,
+                    "the machine version has risen before this node's hold came"
+                );
             }
             Ok(Err(rejection @ Rejection::NodeMustSupportVersion { .. })) => {
                 return Err(Exit::Config(rejection.to_string()));
@@ -244,7 +279,7 @@ async fn register(core: &Core, config: &Config) -> Result<Registration, Exit> {
     }
 }
 
-fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode {
+fn register_command(core: &Core, config: &Config, boot: BootId, supports: u16) -> RegisterNode {
     let endpoint =
         |at: &std::net::SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
     // Other nodes put the first address into the Via of a CANCEL, so it must be the one of our Via.
@@ -270,7 +305,7 @@ fn register_command(core: &Core, config: &Config, boot: BootId) -> RegisterNode 
         node: core.member.node,
         disk: core.member.disk,
         boot,
-        supports: MACHINE_VERSION,
+        supports,
         cluster_address: endpoint(&config.cluster.listen),
         api_address: endpoint(&config.api.listen),
         sip: sip.collect(),

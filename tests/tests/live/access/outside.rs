@@ -8,17 +8,6 @@ use std::{
 
 use crate::support::{Lab, Spawned};
 
-/// Something below the folders of `xtask/src/outside.rs`.
-pub(super) fn installed(path: &str) -> PathBuf {
-    let path = PathBuf::from(std::env::var_os("HOME").unwrap()).join(".cache/tandem").join(path);
-    assert!(
-        path.exists(),
-        "{} is not installed: run the tests with `cargo xtask test`",
-        path.display()
-    );
-    path
-}
-
 /// A command in the cluster's folder that uses no proxy of this machine.
 pub(super) fn command(lab: &Lab, program: impl AsRef<std::ffi::OsStr>) -> Command {
     let mut command = Command::new(program);

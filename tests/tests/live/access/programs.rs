@@ -7,10 +7,10 @@ use tandem_lab::host::{HostSpec, enter_namespace};
 
 use super::{
     operator,
-    outside::{Running, blocks, command, installed},
+    outside::{Running, blocks, command},
     said, start, token,
 };
-use crate::support::{Lab, get, programs};
+use crate::support::{Lab, get, installed, programs};
 
 const PAGE: &str = "json-api.md";
 

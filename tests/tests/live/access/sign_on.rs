@@ -9,10 +9,10 @@ use serde_json::json;
 
 use super::{
     at_desk, call, operator,
-    outside::{Running, command, installed},
+    outside::{Running, command},
     prepare, said,
 };
-use crate::support::{Lab, programs};
+use crate::support::{Lab, installed, programs};
 
 const HOSTS: [&str; 3] = ["lon.center.test", "fra.center.test", "mil.center.test"];
 /// It has signs that HTTP Basic must escape (RFC 6749 section 2.3.1).

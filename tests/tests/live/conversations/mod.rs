@@ -15,6 +15,7 @@ mod programs;
 mod recording_kills;
 mod recordings;
 mod shifts;
+mod storage;
 mod supervisors;
 mod tapes;
 mod team;

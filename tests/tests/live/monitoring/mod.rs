@@ -4,6 +4,7 @@
 mod dashboards;
 mod faults;
 mod prometheus;
+mod storage;
 mod warnings;
 mod watched;
 
@@ -14,13 +15,14 @@ use std::{
     process::Command,
 };
 
-/// A test of `faults` or `warnings`.
+/// A test of `faults`, `warnings` or `storage`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Run {
     Losses,
     Troubles,
     Bugs,
     Warnings,
+    Storage,
 }
 
 /// The run in which each alert fires and clears. A run fails unless it has seen both of all that it has here.
@@ -63,6 +65,7 @@ const SHOWN_BY: &[(&str, Run)] = &[
     ("TandemRoomRunsOut", Run::Warnings),
     ("TandemEventsRunOut", Run::Warnings),
     ("TandemNoRoomForLostSite", Run::Warnings),
+    ("TandemStorageBehind", Run::Storage),
     ("TandemReplicasDiffer", Run::Bugs),
     ("TandemBugMet", Run::Bugs),
     ("TandemNodeNotScraped", Run::Bugs),

@@ -211,3 +211,50 @@ async fn an_upgrade_is_taken_back() {
     all_are_recorded(&center, &[]).await;
     assert_eq!(center.end_clean().await.lost, 0);
 }
+
+// Goal: a held upgrade gives every node today's program under calls, and the machine version stays, also when the node that
+// was told has gone back. All nodes go back with nothing lost. A hold that is finished lets the version rise.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_held_upgrade_is_taken_back_or_finished() {
+    let old = released();
+    let (mut center, talk) = center(&old).await;
+    let released_version = version(&center.lab.cluster, 0).await;
+    let watch = Watch::start(&center.lab);
+    becomes(&mut center, 0, TODAY, 2).await;
+    let held = json(&center.lab, &[0], &["cluster", "upgrade", "hold"]);
+    let states: Vec<_> =
+        held["nodes"].as_array().unwrap().iter().map(|node| &node["state"]).collect();
+    assert_eq!(states, ["held", "older-program", "older-program"]);
+    becomes(&mut center, 1, TODAY, 0).await;
+    becomes(&mut center, 2, TODAY, 0).await;
+    for node in 0..3 {
+        let is_held = async || Ok(center.lab.cluster.api(node)?.status().await?.upgrade_is_held);
+        center.lab.cluster.until("the hold has reached the node", is_held).await.unwrap();
+    }
+    // What the new program writes for a call from its beginning to its end must open too.
+    center.caller(1).await;
+    leaves(&center, &talk[0]).await;
+    let during = backup(&center.lab, "during");
+    assert_eq!(
+        reading::inspect(Release::newest().programs(), &during)["center"]["machine_version"],
+        released_version
+    );
+    for (site, leader) in [(0, 1), (1, 2), (2, 0)] {
+        becomes(&mut center, site, &old, leader).await;
+    }
+    assert_eq!(version(&center.lab.cluster, 0).await, released_version);
+    watch.end().await;
+    all_are_recorded(&center, &[]).await;
+
+    for site in 0..3 {
+        center.stop(site).await;
+        center.lab.cluster.install(site, TODAY).unwrap();
+        center.restart(site).await;
+    }
+    changes(&center.lab.cluster, 1, 20).await;
+    assert_eq!(version(&center.lab.cluster, 0).await, released_version, "the markers have stayed");
+    json(&center.lab, &[1], &["cluster", "upgrade", "finish", "--yes"]);
+    let has_risen = async || Ok(version(&center.lab.cluster, 0).await > released_version);
+    center.lab.cluster.until("the machine version rises", has_risen).await.unwrap();
+    assert_eq!(center.end_clean().await.lost, 0);
+}

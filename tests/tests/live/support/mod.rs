@@ -7,6 +7,7 @@ mod center;
 mod commands;
 mod hosts;
 mod lab;
+mod s3;
 mod times;
 mod victim;
 mod waiting;
@@ -24,6 +25,7 @@ pub(crate) use self::{
     center::{Center, Shift, agents},
     hosts::{DISK_BYTES, HOMES},
     lab::{Block, Lab},
+    s3::{Mood, S3},
     times::{check_pause, steady},
     victim::{SITE, Victim},
     waiting::until,
@@ -61,6 +63,17 @@ pub(crate) fn programs() -> PathBuf {
         assert!(is_built, "{program} is not built: run the tests with `cargo xtask test`");
     }
     folder
+}
+
+/// Something below the folders of `xtask/src/outside.rs`.
+pub(crate) fn installed(path: &str) -> PathBuf {
+    let path = PathBuf::from(std::env::var_os("HOME").unwrap()).join(".cache/tandem").join(path);
+    assert!(
+        path.exists(),
+        "{} is not installed: run the tests with `cargo xtask test` or `long`",
+        path.display()
+    );
+    path
 }
 
 /// All files below a folder. They can be searched: stores and backups are not compressed, but for configuration files.

@@ -17,8 +17,9 @@ mod kept;
 mod numbers;
 mod outgoing;
 mod prompts;
-mod recording;
+pub(crate) mod recording;
 mod records;
+mod storage;
 mod trunks;
 mod visits;
 

@@ -41,7 +41,7 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(label: &str, value
     assert_eq!(hex(&kept), hex(&now), "{label} is written differently");
 }
 
-fn made() -> Made {
+pub(crate) fn made() -> Made {
     let about = About {
         contact: CONTACT,
         tenant: TENANT,

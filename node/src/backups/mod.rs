@@ -4,6 +4,8 @@
 //! skip one nor make more. A backup gets its name when it is whole and checked, and only then are older ones removed. The
 //! name says whose it is: those of `tandem cluster backup`, of other nodes and of an earlier cluster are never touched.
 
+pub(crate) mod sending;
+
 use std::{
     fs, io,
     path::{Path, PathBuf},
@@ -12,10 +14,12 @@ use std::{
 };
 
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
+use tandem_cluster::ids::NodeId;
 
 use crate::{
-    cluster::{consensus::Core, server::Membership},
+    cluster::{consensus::Core, server::Membership, upgrade},
     metrics::{BACKUP_FAILURES, BACKUP_INTERVAL, BACKUP_LAST},
+    node_config::Config,
     recordings,
 };
 
@@ -28,14 +32,18 @@ const AGAIN_AFTER: Duration = Duration::from_secs(300);
 const CATCH_UP_MAX: Duration = Duration::from_secs(60);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(200);
 
+/// What the names of a node's scheduled backups end with.
+fn owner_of(core: &Core, node: NodeId) -> String {
+    format!("-node{}-{:08x}", node.0, core.member.cluster.0 >> 96)
+}
+
 /// Makes backups as `[backup]` says, until the process ends.
 pub(crate) async fn keep(membership: Arc<Membership>, recordings: Arc<recordings::Store>) {
     let config = membership.config();
     let Some(interval) = config.backup.interval() else { return };
     let core = membership.until_member().await;
-    let owner = format!("-node{}-{:08x}", core.member.node.0, core.member.cluster.0 >> 96);
-    let (folder, keep) =
-        (Folder { path: config.node.backup_dir(), owner }, config.backup.keep as usize);
+    let owner = owner_of(&core, core.member.node);
+    let folder = Folder { path: config.node.backup_dir(), owner };
     let started = tokio::time::Instant::now();
     while !core.lease.is_held() && started.elapsed() < CATCH_UP_MAX {
         tokio::time::sleep(CATCH_UP_PAUSE).await;
@@ -44,7 +52,7 @@ pub(crate) async fn keep(membership: Arc<Membership>, recordings: Arc<recordings
     BACKUP_FAILURES.add(&[], 0);
     BACKUP_LAST.gauge(&[]).set(0);
     loop {
-        let pause = match turn(&core, &recordings, &folder, interval, keep).await {
+        let pause = match turn(&core, config, &recordings, &folder, interval).await {
             Ok(until_due) => until_due.min(CHECK_EVERY),
             Err(error) => {
                 BACKUP_FAILURES.count(&[]);
@@ -62,11 +70,12 @@ pub(crate) async fn keep(membership: Arc<Membership>, recordings: Arc<recordings
 /// Makes a backup if one is due; says for how long none is.
 async fn turn(
     core: &Core,
+    config: &Config,
     recordings: &recordings::Store,
     folder: &Folder,
     interval: Duration,
-    keep: usize,
 ) -> io::Result<Duration> {
+    let keep = config.backup.keep as usize;
     let now = Timestamp::now();
     // One from the future was made by a wrong clock, and must not put the next one off.
     let newest = folder.on_disk(Folder::list).await?.into_iter().rfind(|made| *made <= now);
@@ -83,8 +92,10 @@ async fn turn(
     folder.on_disk(Folder::remove_unfinished).await?;
     let report = core.store.backup(&folder.unfinished()).await.map_err(io::Error::other)?;
     recordings.add_to_backup(core, &folder.unfinished()).await?;
+    upgrade::add_to_backup(config, &folder.unfinished()).await?;
     folder.on_disk(move |folder| folder.finish(now)).await?;
     tracing::info!(directory = %folder.path_of(now).display(), rows = report.rows, "backed up");
+    sending::note(core, &folder.path_of(now), now).await?;
     folder.on_disk(move |folder| folder.remove_old(now, keep)).await?;
     Ok(Duration::ZERO)
 }

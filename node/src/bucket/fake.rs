@@ -1,0 +1,140 @@
+//! A bucket in memory for tests, with the habits of real servers. It checks no signature; the live tests do.
+
+use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Full};
+use hyper::{Method, Request, Response, body::Incoming, server::conn::http1, service::service_fn};
+use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
+use tandem_cluster::recording::storage::{Addressing, Place};
+use tokio::net::TcpListener;
+
+use super::Bucket;
+use crate::outbound::Client;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Habit {
+    KeepsVersions,
+    /// It answers 501 to a list of versions, and keeps none.
+    HasNoVersions,
+    /// It answers 501 to a list of versions, and keeps them.
+    HidesVersions,
+    /// It acknowledges a deletion, and keeps the object.
+    DeletesNothing,
+    /// It acknowledges a write, and keeps its first bytes.
+    CutsObjects,
+    /// It answers everything with this status and code.
+    Refuses(u16, &'static str),
+}
+
+/// The number of the version that hides a deleted object from plain lists.
+const MARKER: usize = 1_000;
+
+/// The versions of all objects, by key and number.
+pub(crate) type Objects = Arc<Mutex<BTreeMap<(String, usize), Bytes>>>;
+
+pub(crate) async fn start(habit: Habit) -> (Bucket, Objects) {
+    let (listener, objects) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), Objects::default());
+    let place = Place {
+        endpoint: format!("http://{}", listener.local_addr().unwrap()),
+        region: "here".into(),
+        bucket: "calls".into(),
+        prefix: "center/".into(),
+        addressing: Addressing::Path,
+    };
+    let shared = Arc::clone(&objects);
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            let objects = Arc::clone(&shared);
+            let service = service_fn(move |request: Request<Incoming>| {
+                let objects = Arc::clone(&objects);
+                async move {
+                    let (head, body) = request.into_parts();
+                    let body = body.collect().await.unwrap().to_bytes();
+                    Ok::<_, Infallible>(answer(habit, &objects, &Request::from_parts(head, body)))
+                }
+            });
+            tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service));
+        }
+    });
+    let client = Client::trusting(rustls::RootCertStore::empty().into(), None, &[]).unwrap();
+    (Bucket::new(client, &place, "id", "secret").unwrap(), objects)
+}
+
+fn answer(habit: Habit, objects: &Objects, request: &Request<Bytes>) -> Response<Full<Bytes>> {
+    let query: BTreeMap<String, String> =
+        url::form_urlencoded::parse(request.uri().query().unwrap().as_bytes())
+            .into_owned()
+            .collect();
+    let key = request.uri().path().strip_prefix("/calls/").unwrap().to_owned();
+    let reply = |status: u16, body: Bytes| {
+        Response::builder().status(status).body(Full::new(body)).unwrap()
+    };
+    let refuse =
+        |status, code: &str| reply(status, format!("<Error><Code>{code}</Code></Error>").into());
+    let mut objects = objects.lock();
+    let latest = objects.keys().rfind(|(own, _)| *own == key).cloned();
+    match (habit, request.method()) {
+        (Habit::Refuses(status, code), _) => refuse(status, code),
+        (_, &Method::PUT) => {
+            let keeps = habit != Habit::HasNoVersions;
+            let number = latest.filter(|_| keeps).map_or(0, |(_, number)| number + 1);
+            let body = request.body().clone();
+            let cut = if habit == Habit::CutsObjects { body.len().min(9) } else { body.len() };
+            objects.insert((key, number), body.slice(..cut));
+            reply(200, Bytes::new())
+        }
+        (Habit::DeletesNothing, &Method::DELETE) => reply(204, Bytes::new()),
+        (Habit::HidesVersions, &Method::DELETE) if !query.contains_key("versionId") => {
+            objects.insert((key, MARKER), Bytes::new());
+            let mut response = reply(204, Bytes::new());
+            response.headers_mut().insert("x-amz-version-id", MARKER.into());
+            response.headers_mut().insert("x-amz-delete-marker", "true".parse().unwrap());
+            response
+        }
+        (_, &Method::DELETE) => {
+            objects.remove(&(key, query.get("versionId").map_or(0, |id| id.parse().unwrap())));
+            reply(204, Bytes::new())
+        }
+        _ if !key.is_empty() => match latest {
+            Some(latest) => reply(200, objects[&latest].clone()),
+            None => refuse(404, "NoSuchKey"),
+        },
+        (Habit::HasNoVersions | Habit::HidesVersions, _) if query.contains_key("versions") => {
+            refuse(501, "NotImplemented")
+        }
+        _ => reply(200, list(&objects, &query).into()),
+    }
+}
+
+fn list(objects: &BTreeMap<(String, usize), Bytes>, query: &BTreeMap<String, String>) -> String {
+    let marker = query.get("key-marker").or(query.get("continuation-token"));
+    let number = query.get("version-id-marker").map_or(usize::MAX, |id| id.parse().unwrap());
+    let behind = marker.map(|key| (key.clone(), number));
+    let is_listed = |id: &&(String, usize)| {
+        let is_hidden = objects.contains_key(&(id.0.clone(), MARKER));
+        id.0.starts_with(&query["prefix"]) && Some(*id) > behind.as_ref() && !is_hidden
+    };
+    let all: Vec<_> = objects.keys().filter(is_listed).collect();
+    let page = &all[..all.len().min(query["max-keys"].parse().unwrap())];
+    let has_versions = query.contains_key("versions");
+    let mut text = format!("<IsTruncated>{}</IsTruncated>", page.len() < all.len());
+    for (key, number) in page {
+        let is_latest = !objects.contains_key(&(key.clone(), number + 1));
+        text += &if has_versions {
+            format!(
+                "<Version><Key>{key}</Key><VersionId>{number}</VersionId><IsLatest>{is_latest}</IsLatest></Version>"
+            )
+        } else {
+            format!("<Contents><Key>{key}</Key></Contents>")
+        };
+    }
+    if let Some((key, number)) = page.last() {
+        text += &format!(
+            "<NextKeyMarker>{key}</NextKeyMarker><NextVersionIdMarker>{number}</NextVersionIdMarker><NextContinuationToken>{key}</NextContinuationToken>"
+        );
+    }
+    let root = if has_versions { "ListVersionsResult" } else { "ListBucketResult" };
+    format!("<{root} xmlns=\"urn:any\">{text}</{root}>")
+}

@@ -1,0 +1,107 @@
+//! The files in a data directory that say whether an upgrade is held.
+//!
+//! `upgrade-hold` holds it, and `upgrade-finished` remembers the end of the last hold. Each has the time of its decision, in
+//! milliseconds since 1970. An empty `upgrade-hold` counts from when it was made, so `touch` can hold a node whose program
+//! does not know the file yet.
+
+use std::{
+    fs,
+    io::{self, Write},
+    path::Path,
+    time::UNIX_EPOCH,
+};
+
+use crate::recording_folder::{create, if_present, sync_parent};
+
+const HOLD: &str = "upgrade-hold";
+const FINISHED: &str = "upgrade-finished";
+
+/// What an operator has decided. The later decision wins, at every node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Decision {
+    pub(crate) utc_ms: u64,
+    pub(crate) course: Course,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Course {
+    Hold,
+    Finish,
+}
+
+impl Decision {
+    /// That of a node whose operator has never said anything.
+    const NONE: Self = Self { utc_ms: 0, course: Course::Finish };
+}
+
+fn read_one(path: &Path, course: Course) -> io::Result<Option<Decision>> {
+    let Some(about) = if_present(fs::metadata(path))? else { return Ok(None) };
+    // Root may have made it, so that it cannot be read. It holds all the same.
+    let said = (about.len() < 64).then(|| fs::read_to_string(path).ok()?.trim().parse().ok());
+    let made = about.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    let utc_ms = said.flatten().unwrap_or(made.try_into().unwrap_or(u64::MAX).max(1));
+    Ok(Some(Decision { utc_ms, course }))
+}
+
+pub(crate) fn read(dir: &Path) -> io::Result<Decision> {
+    let hold = read_one(&dir.join(HOLD), Course::Hold)?;
+    Ok(hold.max(read_one(&dir.join(FINISHED), Course::Finish)?).unwrap_or(Decision::NONE))
+}
+
+/// Keeps the later of this decision and the present one, and returns it.
+pub(super) fn adopt(dir: &Path, decision: Decision) -> io::Result<Decision> {
+    static ONE_AT_A_TIME: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
+    let (_turn, present) = (ONE_AT_A_TIME.lock(), read(dir)?);
+    if decision <= present {
+        return Ok(present);
+    }
+    let (own, other) = match decision.course {
+        Course::Hold => (dir.join(HOLD), dir.join(FINISHED)),
+        Course::Finish => (dir.join(FINISHED), dir.join(HOLD)),
+    };
+    let new = own.with_extension("new");
+    let mut file = create(&new)?;
+    writeln!(file, "{}", decision.utc_ms)?;
+    file.sync_all()?;
+    fs::rename(new, &own)?;
+    sync_parent(&own)?;
+    if_present(fs::remove_file(other))?;
+    Ok(decision)
+}
+
+/// Gives a folder the hold of another, so that a restored or recovered cluster is held as its former one was.
+///
+/// # Errors
+/// When a folder cannot be read or written.
+pub fn carry_hold(from: &Path, to: &Path) -> io::Result<()> {
+    let decision = read(from)?;
+    if decision.course == Course::Hold {
+        adopt(to, decision)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a node that was away cannot bring back a hold that was finished, and an empty file holds again.
+    #[test]
+    fn the_later_decision_wins() {
+        let root = tempfile::tempdir().unwrap();
+        let dir = root.path();
+        let hold = Decision { utc_ms: 10, course: Course::Hold };
+        let finish = Decision { utc_ms: 20, course: Course::Finish };
+        assert_eq!(read(dir).unwrap().course, Course::Finish);
+        for (told, kept) in [(hold, hold), (Decision::NONE, hold), (finish, finish), (hold, finish)]
+        {
+            assert_eq!((adopt(dir, told).unwrap(), read(dir).unwrap()), (kept, kept));
+        }
+        assert!(!dir.join(HOLD).exists());
+        fs::write(dir.join(HOLD), "").unwrap();
+        assert_eq!(adopt(dir, finish).unwrap().course, Course::Hold);
+        let restored = tempfile::tempdir().unwrap();
+        carry_hold(dir, restored.path()).unwrap();
+        assert_eq!(read(restored.path()).unwrap(), read(dir).unwrap());
+    }
+}
