@@ -575,7 +575,15 @@ pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     // their registered Contact, unless a NAT is in the way. The dialog's Contact may name the dead
     // connection's port.
     let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
-    let contact = registered.and_then(|uri| address_of(&Uri::parse(uri).ok()?));
+    let newest = leg.view.as_ref().and_then(|view| view.home.as_ref()?.phone.as_ref());
+    let contact = match registered.or(newest.map(|phone| &phone.contact_uri)) {
+        Some(uri) => Uri::parse(uri).ok().and_then(|uri| address_of(&uri)),
+        // The phone has dialled this call, and its registration has ended with its node.
+        None if leg.kind.is_a_phones() => {
+            leg.sip.dialog.as_ref().and_then(|it| address_of(it.next_hop()))
+        }
+        None => None,
+    };
     let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();
     Hop { reconnect: contact.filter(is_itself), ..hop }
 }

@@ -107,6 +107,29 @@ fn a_phone_that_listens_is_connected_to() {
     }
 }
 
+// Goal: the same holds for a call that the agent has dialled.
+#[test]
+fn a_phone_that_has_dialled_is_connected_to() {
+    let mut world = World::center(4, Net::clean());
+    world.add_agent("bob", 1);
+    world.add_agent("amy", 2);
+    let phone = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+    world.connect(phone, 2);
+    world.unbind_phone("amy");
+    world.bind_phone("amy", 2);
+    world.dial("amy", "bob").unwrap();
+    world.expect(10_000, "they talk", |w| w.see("amy").is_up() && w.see("bob").is_up());
+    world.run(2_000);
+    world.ua("amy").listens = true;
+    world.crash_node(2, true);
+    world.expect(2_000, "the phone is asked", |w| {
+        w.see("amy").call().requests.iter().any(|(_, method, _)| method == "INVITE")
+    });
+    world.run(1_000);
+    world.ua("bob").hang_up();
+    world.expect(500, "the phone hears of the end", |w| w.see("amy").call().ended_by_peer);
+}
+
 // Goal: a carrier whose Contact is no address that can be reached is connected to where it has called from, at the port
 // of its Contact.
 #[test]
