@@ -11,6 +11,7 @@
 //! - [`scene`]: callers, agents and what is seen of them;
 //! - [`demo`]: the demo, from an empty folder to its result;
 //! - [`scenario`]: what is broken and what must hold, from a short text, and its run;
+//! - [`soak`]: a carrier's center that runs for a long time, while things fail;
 //! - [`report`]: a run as an HTML page.
 //!
 //! Nodes and relays are processes like anybody else's: killed, frozen and started again by their
@@ -31,6 +32,7 @@ mod pressure;
 pub mod report;
 pub mod scenario;
 pub mod scene;
+pub mod soak;
 pub mod targets;
 
 pub use tandem_drill::record;

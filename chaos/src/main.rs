@@ -3,7 +3,7 @@
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{Parser, Subcommand};
-use tandem_chaos::{demo, scenario};
+use tandem_chaos::{demo, scenario, soak};
 
 /// The laboratory: real clusters on this machine, their faults, and what people hear of them.
 #[derive(Debug, Parser)]
@@ -27,6 +27,8 @@ enum Command {
         #[arg(value_name = "FILE")]
         evidence: PathBuf,
     },
+    /// A carrier's center in five cities takes calls for a long time, while nodes and sites fail. Needs root.
+    Soak(soak::Options),
     #[command(flatten)]
     Scenario(scenario::Command),
 }
@@ -36,6 +38,7 @@ fn main() -> ExitCode {
     match command {
         Command::Demo(options) => demo::main(options),
         Command::Judge { evidence } => demo::judge_again(&evidence),
+        Command::Soak(options) => soak::main(&options),
         Command::Scenario(command) => scenario::main(command),
     }
 }

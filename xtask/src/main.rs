@@ -37,6 +37,7 @@ cargo xtask COMMAND
                           chaos day --help
   chaos waits ...         announced against real waits on simulated days; chaos waits --help
   chaos mutants           plants bugs on purpose and says which judge of the simulation catches each
+  soak ...                a carrier's center on a production build, while nodes and sites fail; soak --help
   bench pauses [TEST ...] pauses and takeovers of a production build; fails for a missed target, so it
                           needs a quiet machine
   bench routing ...       what the queue costs: limits, an SQL peer, growth; --only PART, --out FOLDER
@@ -69,7 +70,7 @@ Options
 
 Environment
   CARGO_TARGET_DIR        where builds go; ~/.cache/tandem/target when it is not set
-  TANDEM_PROGRAMS         bench pauses, telemetry, console and edge measure the programs in this folder (an absolute path)
+  TANDEM_PROGRAMS         soak, and bench pauses, telemetry, console and edge, run the programs in this folder (an absolute path)
   TANDEM_SEED             replays random tests with this seed; without it, the seed is 1
   TANDEM_TURN             where the rotation of long stands; without it, the count of commits
 ";
@@ -106,6 +107,7 @@ fn dispatch(words: &[&str]) -> Result<(), Failure> {
         Some(&"package") => package::debian(consent, &rest),
         Some(&"image") => package::image(consent, &rest),
         Some(&"chaos") if !rest.is_empty() => chaos(consent, &rest),
+        Some(&"soak") => soak(consent, &rest),
         Some(&"bench") if rest.first() == Some(&"pauses") => {
             test::run(&test::PAUSES, consent, &rest[1..])
         }
@@ -211,6 +213,19 @@ pub(crate) fn chaos(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
     }
     run::step("chaos");
     run::exec(&run::target_dir()?.join("debug").join(program), rest)
+}
+
+/// The laboratory's phones and network carry every packet, so they are optimised too.
+fn soak(consent: Consent, rest: &[&str]) -> Result<(), Failure> {
+    if rest.iter().any(|word| ["--help", "-h"].contains(word)) {
+        return chaos(consent, &["soak", "--help"]);
+    }
+    if env::var_os("TANDEM_PROGRAMS").is_none() {
+        package::programs(consent, None)?;
+    }
+    run::cargo(&["build", "--release", "--package", "tandem-chaos"])?;
+    run::step("soak; nothing else should run on this machine");
+    run::exec(&run::target_dir()?.join("release/tandem-chaos"), &[&["soak"], rest].concat())
 }
 
 /// What the replicated log costs: clusters of the programs as they are run in production, and of etcd.

@@ -1,8 +1,9 @@
 //! The operators' API of one node.
 
-use std::{fs, net::SocketAddr, path::Path, time::Duration};
+use std::{fs, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
+use rustls::crypto::CryptoProvider;
 use tandem_proto::api::v1 as api;
 use tonic::{
     Response, Status,
@@ -29,11 +30,15 @@ pub struct Api {
 const LOCAL: i32 = api::Consistency::Local as i32;
 const LINEARIZABLE: i32 = api::Consistency::Linearizable as i32;
 
+#[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
+pub(crate) fn crypto() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
+}
+
 pub(super) fn choose_crypto() {
-    if rustls::crypto::CryptoProvider::get_default().is_none() {
+    if CryptoProvider::get_default().is_none() {
         // Another thread may be first, with the same provider.
-        #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-        drop(rustls::crypto::ring::default_provider().install_default());
+        drop(crypto().as_ref().clone().install_default());
     }
 }
 

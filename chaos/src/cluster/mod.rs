@@ -22,6 +22,7 @@ use anyhow::{Context, Result, bail, ensure};
 use tokio::time::Instant;
 
 pub use api::Api;
+pub(crate) use api::crypto;
 pub use ground::{Dress, Ground, Loopback};
 pub use process::Process;
 pub use settings::{Timing, Trunk};
@@ -402,6 +403,19 @@ impl LocalCluster {
     /// When the operator's certificate cannot be read.
     pub fn api(&self, index: usize) -> Result<Api> {
         Api::new(SocketAddr::new(self.address(index), API_PORT), &self.plan.dir.join("certs"))
+    }
+
+    /// Runs the command line as the operator, at the first node, and returns what it prints.
+    pub(crate) fn tandem(&self, words: &[&str]) -> Result<String> {
+        let output = Command::new(self.plan.programs.join(PROGRAM))
+            .args(words)
+            .args(["--node", &SocketAddr::new(self.address(0), API_PORT).to_string(), "--certs"])
+            .arg(self.plan.dir.join("certs"))
+            .output()
+            .context("tandem cannot be started")?;
+        let said = String::from_utf8_lossy(&output.stderr);
+        ensure!(output.status.success(), "tandem {}: {said}", words.join(" "));
+        Ok(String::from_utf8(output.stdout)?)
     }
 
     /// Kills a node's process (SIGKILL) and waits until it is gone.

@@ -1,13 +1,13 @@
 //! What the demo's queues say, set up with the commands that an administrator would use.
 
-use std::{fs, process::Command};
+use std::fs;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use tandem_phone::{KnownPrompt, media::wav_samples};
 
 use crate::{
     check::announcements::{self, GREETING},
-    cluster::{API_PORT, LocalCluster},
+    cluster::LocalCluster,
     scene::LINES,
 };
 
@@ -30,14 +30,5 @@ pub(super) fn prompts(cluster: &LocalCluster, callers: u32) -> Result<Vec<KnownP
 }
 
 pub(super) fn tandem(cluster: &LocalCluster, words: &[&str]) -> Result<()> {
-    let plan = cluster.plan();
-    let output = Command::new(plan.programs.join("tandem"))
-        .args(words)
-        .args(["--node", &format!("{}:{API_PORT}", cluster.sip(0).ip()), "--certs"])
-        .arg(plan.dir.join("certs"))
-        .output()
-        .context("tandem cannot be started")?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "tandem {}: {said}", words.join(" "));
-    Ok(())
+    cluster.tandem(words).map(drop)
 }

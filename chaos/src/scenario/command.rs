@@ -159,7 +159,7 @@ fn enter_room(scenarios: &[Scenario]) -> Result<()> {
     }
 }
 
-fn beside() -> Result<PathBuf> {
+pub(crate) fn beside() -> Result<PathBuf> {
     let own = env::current_exe().context("the path of this program")?;
     Ok(own.parent().map(Path::to_owned).unwrap_or_default())
 }

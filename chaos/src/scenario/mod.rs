@@ -14,10 +14,12 @@ mod people;
 mod plan;
 mod run;
 mod verdict;
-mod wan;
+pub(crate) mod wan;
 
 pub use action::{Action, Damaged, Impairment, Open};
 pub use catalog::all;
+pub(crate) use command::beside;
 pub use command::{Command, main};
 pub use plan::{Allow, Center, Leadership, Leads, Network, PlanError, Scenario, Set, Step, Target};
+pub(crate) use run::check_programs;
 pub use verdict::{Episode, Outcome, Verdict};

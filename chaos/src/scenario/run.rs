@@ -500,7 +500,7 @@ impl Step {
 ///
 /// # Errors
 /// Names what is missing and how to build it.
-pub(super) fn check_programs(folder: &Path) -> Result<()> {
+pub(crate) fn check_programs(folder: &Path) -> Result<()> {
     for program in ["tandem", "tandem-relay"] {
         if !folder.join(program).is_file() {
             bail!(

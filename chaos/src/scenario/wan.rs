@@ -7,7 +7,7 @@
 
 use std::{
     io,
-    net::{IpAddr, Ipv4Addr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, TcpListener, UdpSocket},
     path::Path,
     process::{Child, Command},
     sync::Arc,
@@ -23,7 +23,7 @@ use super::action::Impairment;
 use crate::cluster::{Ground, Plan, Timing};
 
 /// First two bytes of all addresses.
-const NET: [u8; 2] = [10, 77];
+pub(crate) const NET: [u8; 2] = [10, 77];
 /// Measured round trips between these cities.
 const PRESET: &str = "cities-2011";
 /// Near ones first.
@@ -31,9 +31,9 @@ const CITIES: [&str; 5] = ["paris", "milan", "moscow", "zurich", "new-york"];
 /// Third byte of the operator's address.
 const OPERATOR: u8 = 250;
 /// Last byte of the address of a city's host.
-const HOST: u8 = 1;
+pub(crate) const HOST: u8 = 1;
 /// Last byte of the address of a city's phones.
-const PEOPLE: u8 = 100;
+pub(crate) const PEOPLE: u8 = 100;
 /// Bytes of a packet before its payload.
 const UDP_IPV4_HEADERS: u16 = 28;
 /// The port on which packets are thrown away (RFC 863).
@@ -41,9 +41,11 @@ const DISCARD: u16 = 9;
 
 /// See the module.
 #[derive(Debug)]
-pub(super) struct Wan {
+pub(crate) struct Wan {
     lab: Lab,
     cities: Vec<&'static str>,
+    /// The longest round trip between two of the cities.
+    longest_us: u64,
 }
 
 impl Ground for Wan {
@@ -58,7 +60,18 @@ impl Ground for Wan {
 /// # Errors
 /// When it does not run as root, or the kernel refuses.
 pub(super) fn build(dir: &Path, programs: &Path, sites: usize) -> Result<(Plan, Arc<Wan>)> {
-    let cities: Vec<&'static str> = CITIES.into_iter().take(sites).collect();
+    let preset = Preset::named(PRESET)?;
+    let cities = CITIES.into_iter().take(sites).collect();
+    build_between(dir, programs, cities, |one, other| preset.round_trip_us(one, other))
+}
+
+/// The same for any cities, with the round trip between each two in microseconds.
+pub(crate) fn build_between(
+    dir: &Path,
+    programs: &Path,
+    cities: Vec<&'static str>,
+    round_trip_us: impl Fn(&str, &str) -> Option<u64>,
+) -> Result<(Plan, Arc<Wan>)> {
     let [a, b] = NET;
     let at = |third: u8, last: u8| IpAddr::V4(Ipv4Addr::new(a, b, third, last)).into();
     let mut people = HostSpec::here("people").endpoint("operator", "operator", at(OPERATOR, 1));
@@ -73,15 +86,16 @@ pub(super) fn build(dir: &Path, programs: &Path, sites: usize) -> Result<(Plan, 
     }
     hosts.push(people);
     let lab = Lab::new(hosts, 1).context("the network of a scenario")?;
-    let preset = Preset::named(PRESET)?;
+    let mut longest_us = 0;
     for (index, one) in cities.iter().enumerate() {
         for other in cities.iter().skip(index + 1) {
-            let round_trip_us = preset.round_trip_us(one, other).context("a measured pair")?;
+            let round_trip_us = round_trip_us(one, other).context("a measured pair")?;
+            longest_us = longest_us.max(round_trip_us);
             let settings = LinkSettings::delayed_us(round_trip_us / 2);
             lab.router().set_pair(&site(one), &site(other), &settings)?;
         }
     }
-    let wan = Arc::new(Wan { lab, cities: cities.clone() });
+    let wan = Arc::new(Wan { lab, cities: cities.clone(), longest_us });
     let ground: Arc<dyn Ground> = Arc::clone(&wan) as Arc<dyn Ground>;
     let named: Vec<(&str, &str)> = cities.iter().map(|city| (*city, *city)).collect();
     let plan = Plan::sites(dir, programs, NET, &named, ground);
@@ -99,11 +113,13 @@ fn host(city: &str) -> Party {
 impl Wan {
     /// The longest round trip between two of the cities, milliseconds.
     pub(super) fn round_trip_ms(&self) -> u64 {
-        let preset = Preset::named(PRESET).ok();
-        let pairs =
-            self.cities.iter().flat_map(|one| self.cities.iter().map(move |other| (one, other)));
-        let trips = pairs.filter_map(|(one, other)| preset?.round_trip_us(one, other));
-        trips.max().unwrap_or(0_u64).div_ceil(1_000)
+        self.longest_us.div_ceil(1_000)
+    }
+
+    /// A port on the loopback address of a city's host.
+    pub(crate) fn listen(&self, city: usize, port: u16) -> Result<TcpListener> {
+        let bind = || TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+        Ok(self.lab.host(self.city(city)?)?.run_in(bind)??)
     }
 
     /// Cuts a city off with everybody in it, or joins it again. The operator still reaches its node.
@@ -118,7 +134,7 @@ impl Wan {
 
     /// Cuts a city's host (node and relay) off from the other cities' hosts, or joins it again; people
     /// still reach all of them.
-    pub(super) fn between_hosts(
+    pub(crate) fn between_hosts(
         &self,
         city: usize,
         direction: Direction,
@@ -225,7 +241,7 @@ pub(super) struct Done {
 
 /// Which way a cut holds, seen from the city.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Direction {
+pub(crate) enum Direction {
     /// It hears nothing.
     In,
     /// It is not heard.

@@ -79,3 +79,21 @@ mod rotating {
         one_of_third(2);
     }
 }
+
+// Goal: a small soak loses nobody with a site, and its report counts callers, recordings and events.
+#[test]
+fn a_small_soak_holds() {
+    let dir = tempfile::Builder::new().prefix("tandem-soak-").tempdir().unwrap();
+    let words = "soak --minutes 1 --tenants 1 --recorded-tenants 1 --talk-s 30 --fault site --fault-every-s 50 --dir";
+    let mut run = Command::new(built().join("tandem-chaos"));
+    let status = run.args(words.split(' ')).arg(dir.path()).status().unwrap();
+    assert!(status.success(), "it ended with {status}; see {}", dir.keep().display());
+    let report = std::fs::read_to_string(dir.path().join("report.md")).unwrap();
+    for row in ["callers who talked", "recordings", "events at the webhook"] {
+        assert!(
+            report.contains(&format!("|{row}|")) && !report.contains(&format!("|{row}|0|")),
+            "{report}"
+        );
+    }
+    assert!(report.contains("is killed"), "{report}");
+}

@@ -20,6 +20,7 @@ mod wav;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::num::NonZeroU8;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -80,6 +81,8 @@ pub(crate) struct MediaEvent {
 pub(crate) struct MediaPlane {
     streams: BTreeMap<StreamId, Stream>,
     slots: Vec<Vec<StreamId>>,
+    /// A stream sends one of so many packets.
+    one_packet_of: u64,
     serial: u64,
     /// The last slot, counted from the run's start, that was served.
     served: u64,
@@ -96,10 +99,13 @@ impl MediaPlane {
         known_sounds: Vec<KnownSound>,
         voices_hz: Vec<u16>,
         prompts: Vec<KnownPrompt>,
+        one_packet_of: NonZeroU8,
     ) -> Self {
+        let one_packet_of = u64::from(one_packet_of.get());
         Self {
             streams: BTreeMap::new(),
-            slots: vec![Vec::new(); SLOTS as usize],
+            slots: vec![Vec::new(); (SLOTS * one_packet_of) as usize],
+            one_packet_of,
             serial: 0,
             served: 0,
             last_alive: RunTime::START,
@@ -219,18 +225,21 @@ impl MediaPlane {
     pub(crate) fn tick(&mut self, now: RunTime, io: &mut dyn Io) {
         self.stay_alive(now);
         let due = now.as_us() / SLOT_US;
-        let missed_rounds = (due - self.served) / SLOTS;
+        let round = SLOTS * self.one_packet_of;
+        let missed_rounds = (due - self.served) / round;
         if missed_rounds > CATCH_UP_PACKETS_MAX {
             let skipped = missed_rounds - CATCH_UP_PACKETS_MAX;
-            self.streams.values_mut().for_each(|stream| stream.skip_packets(skipped));
-            self.served += skipped * SLOTS;
+            let packets = skipped * self.one_packet_of;
+            self.streams.values_mut().for_each(|stream| stream.skip_packets(packets));
+            self.served += skipped * round;
         }
         while self.served < due {
             self.served += 1;
-            let slot = (self.served % SLOTS) as usize;
+            let slot = (self.served % round) as usize;
             for id in &self.slots[slot] {
                 if let Some(stream) = self.streams.get_mut(id) {
                     stream.tick(now, *id, io);
+                    stream.skip_packets(self.one_packet_of - 1);
                 }
             }
         }

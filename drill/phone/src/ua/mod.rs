@@ -20,6 +20,7 @@ mod within;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
+use std::num::NonZeroU8;
 use std::sync::Arc;
 
 use sha2::{Digest as _, Sha256};
@@ -121,6 +122,7 @@ pub(crate) struct CoreOptions {
     pub(crate) known_sounds: Vec<KnownSound>,
     pub(crate) prompts: Vec<KnownPrompt>,
     pub(crate) voices_hz: Vec<u16>,
+    pub(crate) one_packet_of: NonZeroU8,
     pub(crate) hosts: BTreeMap<String, IpAddr>,
     pub(crate) seed: u64,
     pub(crate) ntp_start: u64,
@@ -172,7 +174,12 @@ impl Core {
             dice: Dice::from_seed(options.seed),
             timers: TimerQueue::new(),
             transactions: Transactions::new(options.timing),
-            media: MediaPlane::new(options.known_sounds, options.voices_hz, options.prompts),
+            media: MediaPlane::new(
+                options.known_sounds,
+                options.voices_hz,
+                options.prompts,
+                options.one_packet_of,
+            ),
             endpoints: BTreeMap::new(),
             phones: BTreeMap::new(),
             callers: BTreeMap::new(),
