@@ -209,7 +209,7 @@ where
     let ended = tokio::select! {
         () = stop.asked() => {
             if let Some(core) = membership.core() {
-                registration::stop(&core).await;
+                registration::stop(&core, &membership.config().node.data_dir).await;
             }
             Ok(())
         }

@@ -39,6 +39,7 @@ const KEPT: &[(&str, &str)] = &[
     ),
     ("agent-hung-up-under-old-rules", include_str!("../plans/agent-hung-up-under-old-rules.json")),
     ("power-loss-just-after-a-merge", include_str!("../plans/power-loss-just-after-a-merge.json")),
+    ("standby-misses-its-own-stop", include_str!("../plans/standby-misses-its-own-stop.json")),
     ("ending-leg-meets-a-fence", include_str!("../plans/ending-leg-meets-a-fence.json")),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     (

@@ -38,7 +38,7 @@ pub use self::{
     phones::EarlierBinding,
     sent::Rows,
     standby::{Absence, AwayAgent, Merged, Standby},
-    stint::{Asked, Stage, Start, Stint},
+    stint::{Asked, LastStop, Stage, Start, Stint},
     succession::FormerStandby,
 };
 use crate::{

@@ -80,6 +80,16 @@ pub struct Start {
     pub has_served: bool,
 }
 
+/// What a standby knows of its last orderly stop.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum LastStop {
+    /// It has had a lease since, or has never stopped.
+    #[default]
+    Over,
+    /// It has asked the log to record a stop. The log may have done so without this node's knowing.
+    Asked,
+}
+
 /// A command for the copy.
 #[derive(Debug, Clone)]
 pub struct Asked {
@@ -151,6 +161,7 @@ impl Machine {
         group: GroupId,
         rows: Vec<(Vec<u8>, Vec<u8>)>,
         start: Start,
+        stop: LastStop,
     ) -> Result<Self, LoadError<Infallible>> {
         let mut copy = Self::load(group, rows.into_iter().map(Ok))?;
         let mut events = Vec::new();
@@ -177,7 +188,7 @@ impl Machine {
             facts: 0,
             contacts: 0,
         });
-        copy.keep_own_calls(site, &mut events);
+        copy.keep_own_calls(site, stop, &mut events);
         if !start.has_served {
             copy.pass_forgotten_numbers();
         }
@@ -186,31 +197,37 @@ impl Machine {
         copy.follow_command(0, &mut events);
         copy.forget_figures();
         copy.contest_all(site, |copy, contact| {
-            if copy.has_caller_at(site, contact) { Evidence::None } else { Evidence::Foreign }
+            if copy.has_caller_at(site, stop, contact) { Evidence::None } else { Evidence::Foreign }
         });
         copy.inherit_accounts(contested);
         copy.seal_refounded();
         Ok(copy)
     }
 
-    fn has_caller_at(&self, site: SiteId, contact: ContactId) -> bool {
-        self.line_of(contact)
-            .is_some_and(|leg| self.site_of_audio(leg) == Some(site) && !self.is_given_away(leg))
+    fn has_caller_at(&self, site: SiteId, stop: LastStop, contact: ContactId) -> bool {
+        self.line_of(contact).is_some_and(|leg| {
+            self.site_of_audio(leg) == Some(site) && !self.is_given_away(leg, stop)
+        })
     }
 
     /// True for a leg of another site's node, if the standby has stopped in order. The majority does not count the site as away
-    /// then, so it contests nothing, and would serve the same caller (I1).
-    fn is_given_away(&self, leg: &Leg) -> bool {
+    /// then, so it contests nothing, and would serve the same caller (I1). A standby that has not seen its own stop has not seen
+    /// which legs it has lost by it, so it gives all away.
+    fn is_given_away(&self, leg: &Leg, stop: LastStop) -> bool {
         let stint = self.stint().expect("only a copy chooses its calls");
         let standby = self.nodes.get(&stint.owner.node).expect("a standby is a member");
-        matches!(standby.state, NodeState::Stopped { .. }) && self.site_of(leg.owner) != stint.site
+        match standby.state {
+            NodeState::Stopped { .. } => self.site_of(leg.owner) != stint.site,
+            NodeState::Up => stop == LastStop::Asked,
+            NodeState::Admitted | NodeState::Lost { .. } | NodeState::Removed { .. } => false,
+        }
     }
 
     /// Drops the contacts whose callers' audio passes another site, and those without a caller on the line.
-    fn keep_own_calls(&mut self, site: SiteId, events: &mut Vec<Event>) {
+    fn keep_own_calls(&mut self, site: SiteId, stop: LastStop, events: &mut Vec<Event>) {
         self.end_consultations(events);
         let mut foreign = self.live_ids();
-        foreign.retain(|(contact, _)| !self.has_caller_at(site, *contact));
+        foreign.retain(|(contact, _)| !self.has_caller_at(site, stop, *contact));
         for (contact, _) in foreign {
             let legs: Vec<_> =
                 self.legs_of(contact).map(|leg| (leg.clone(), self.agent_on(leg))).collect();
@@ -219,7 +236,7 @@ impl Machine {
                 let is_here =
                     self.site_of_audio(&leg).unwrap_or_else(|| self.site_of(leg.owner)) == site;
                 // A party stands until the copy opens, so that it is contested: the majority may go on with it.
-                if !is_here || self.is_given_away(&leg) {
+                if !is_here || self.is_given_away(&leg, stop) {
                     self.drop_leg(leg.id);
                 } else if !leg.stands() {
                     self.end_leg(leg.id, EndCause::PeerLost);

@@ -3,20 +3,21 @@
 //! This file watches the link and begins a stint. `stint` decides with the copy and writes the journal, and `merge` brings
 //! both to the cluster. The rules are in `tandem_cluster::alone`.
 
+pub(crate) mod last_stop;
 mod merge;
 mod neighbours;
 pub(crate) mod order;
 mod stint;
 
 use std::{
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use parking_lot::Mutex;
 use tandem_cluster::{
-    alone::{Link, MergeCommand, Pace},
+    alone::{LastStop, Link, MergeCommand, Pace},
     limits::MERGE_STEP_MS_MAX,
 };
 use tandem_raft_store::Journal;
@@ -54,7 +55,7 @@ pub(crate) async fn keep(
             let stint = match resumed.take() {
                 Some(stint) => stint,
                 None => {
-                    until_cut_off(&core, &pace, &mut has_served).await;
+                    until_cut_off(&core, &data_dir, &pace, &mut has_served).await;
                     pace.lock().goes_alone();
                     match Stint::begin(&core, data_dir.clone(), has_served).await {
                         Ok(stint) => stint,
@@ -135,9 +136,10 @@ async fn succeed_if_due(core: &Core) {
 }
 
 /// Waits until this node must serve alone. Meanwhile it ends every absence of its site, because it has nothing to merge.
-async fn until_cut_off(core: &Core, pace: &Mutex<Pace>, has_served: &mut bool) {
+async fn until_cut_off(core: &Core, data_dir: &Path, pace: &Mutex<Pace>, has_served: &mut bool) {
     let mut awaiting = None;
     let mut objector = None;
+    let mut has_had_lease = false;
     loop {
         let is_cut_off = pace.lock().is_cut_off();
         let is_ordered = core.alone.is_ordered()
@@ -162,7 +164,12 @@ async fn until_cut_off(core: &Core, pace: &Mutex<Pace>, has_served: &mut bool) {
         if let (None, Some(site)) = (before, &awaiting) {
             tracing::warn!(%site, "this standby was stopped in order: without a majority it waits for `tandem site serve-alone`");
         }
-        *has_served |= core.lease.is_held();
+        if !has_had_lease && core.lease.is_held() {
+            (has_had_lease, *has_served) = (true, true);
+            if let Err(error) = last_stop::note(data_dir, LastStop::Over).await {
+                tracing::warn!(%error, "this node cannot note that it runs again; check its data directory");
+            }
+        }
         if core.lease.is_held()
             && core.store.read(|replica, _| replica.0.is_awaited(core.member.node))
         {

@@ -11,7 +11,7 @@ use std::{
 use parking_lot::Mutex;
 use tandem_callcontrol::{io::Grant, limits::LEG_IDS_BLOCK};
 use tandem_cluster::{
-    alone::{Asked, Pace, Start, fact_key},
+    alone::{Asked, LastStop, Pace, Start, fact_key},
     command::{Command, Reply, decode_outcome},
     ids::{GroupId, NodeId},
     limits::{BATCH_COMMANDS_MAX, WINDOW_MAX},
@@ -149,7 +149,12 @@ impl Stint {
         let (core, start) = (Arc::clone(core), start(core, has_served));
         let stint = aside(move || {
             let rows = core.store.read(|replica, _| replica.0.rows_to_copy());
-            let machine = Machine::begin_stint(GROUP, rows, start).map_err(failed)?;
+            let stop = if has_served {
+                LastStop::Over
+            } else {
+                super::last_stop::read(&data_dir).map_err(failed)?
+            };
+            let machine = Machine::begin_stint(GROUP, rows, start, stop).map_err(failed)?;
             let journal = Journal::create(&data_dir, machine.stored_rows()).map_err(failed)?;
             Self::serve(core, machine, journal, start)
         });

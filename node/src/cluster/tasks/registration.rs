@@ -3,11 +3,13 @@
 
 use std::{
     convert::Infallible,
+    path::Path,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use tandem_cluster::{
+    alone::LastStop,
     calls::leg::{Endpoint, Transport},
     command::{Command, RegisterNode, Rejection, Reply},
     ids::{BootId, Epoch, NodeId},
@@ -22,6 +24,7 @@ use tokio::{sync::watch, task::JoinHandle};
 
 use crate::{
     cluster::{
+        alone::last_stop,
         consensus::{Core, ReadError},
         liveness::{Health, LEG_IDS, Moment, Progress, ProgressWatch, Registration},
         members::leadership,
@@ -109,7 +112,7 @@ fn call_control_hangs() -> Exit {
 }
 
 /// Tells the cluster that this node stops, so that nobody waits for its lease to expire.
-pub(crate) async fn stop(core: &Core) {
+pub(crate) async fn stop(core: &Core, data_dir: &Path) {
     journal::stops();
     if core.intake.has_emergency_call() {
         tracing::error!(
@@ -127,6 +130,11 @@ pub(crate) async fn stop(core: &Core) {
         return tracing::info!(
             "this node stops before its merge, and serves alone after its next start"
         );
+    }
+    if core.store.read(|replica, _| replica.0.is_standby(core.member.node))
+        && let Err(error) = last_stop::note(data_dir, LastStop::Asked).await
+    {
+        return tracing::warn!(%error, "this standby cannot note its stop, so it tells nobody: its lease will run out");
     }
     match core.propose(Command::StopNode, STOP_WITHIN).await {
         Ok(Ok(_)) => {

@@ -22,6 +22,7 @@ pub struct Disk {
     at: u64,
     /// Written, not synced.
     behind: Vec<(u64, Vec<RowChange>)>,
+    pub last_stop: tandem_cluster::alone::LastStop,
 }
 
 /// What a host's death does to its disk.

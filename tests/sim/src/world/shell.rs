@@ -56,6 +56,7 @@ impl World {
         }
         process.is_stopping = true;
         let number = process.number;
+        self.node_mut(node).disk.last_stop = tandem_cluster::alone::LastStop::Asked;
         self.input(node, number, NodeInput::Plain(Input::Slept));
         self.ask_cluster(node, Command::StopNode, STOP_WITHIN_MS);
         self.run_until(STOP_WITHIN_MS, |world| {

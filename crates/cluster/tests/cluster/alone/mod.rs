@@ -3,7 +3,7 @@
 mod both_sides;
 
 use tandem_cluster::{
-    alone::{Asked, MergeCommand, Past, Start, fact_key},
+    alone::{Asked, LastStop, MergeCommand, Past, Start, fact_key},
     calls::{
         binding::PhoneTarget,
         conversation::{AgentRequest, Target},
@@ -113,7 +113,8 @@ impl Lone {
     fn begin(sim: &Sim, node: u64) -> Self {
         let start =
             Start { node: NodeId(node), time: ClusterTime(sim.time), utc: UTC, has_served: true };
-        let copy = Machine::begin_stint(GROUP, sim.machine.rows_to_copy(), start).unwrap();
+        let copy =
+            Machine::begin_stint(GROUP, sim.machine.rows_to_copy(), start, LastStop::Over).unwrap();
         let mut lone = Self { node, copy, facts: Vec::new() };
         lone.entry(|copy| copy.open_copy(start));
         lone

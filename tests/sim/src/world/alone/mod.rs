@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, convert::Infallible};
 
 use tandem_callcontrol::io::{Grant, Input, Side};
 use tandem_cluster::{
-    alone::{Asked, Link, Merge, MergeCommand, Start, fact_key},
+    alone::{Asked, LastStop, Link, Merge, MergeCommand, Start, fact_key},
     command::{Command, Reply, decode_outcome},
     ids::NodeId,
     limits::MERGE_STEP_MS_MAX,
@@ -124,6 +124,10 @@ impl World {
             return self.merge_on(node, link);
         }
         process.has_served |= link == Link::Leased;
+        if link == Link::Leased && !process.is_stopping {
+            self.node_mut(node).disk.last_stop = LastStop::Over;
+        }
+        let process = self.nodes.get(&node)?.process.as_ref()?;
         let machine = &process.replica.machine;
         if process.pace.is_cut_off() && machine.may_go_alone(NodeId(node)) {
             return self.begin_stint(node);
@@ -171,8 +175,13 @@ impl World {
         let process = self.process_mut(node)?;
         process.pace.goes_alone();
         let (rows, has_served) = (process.replica.machine.rows_to_copy(), process.has_served);
-        let copy = Machine::begin_stint(GROUP, rows, self.start_of(node, has_served))
-            .expect("our own rows load");
+        let copy = Machine::begin_stint(
+            GROUP,
+            rows,
+            self.start_of(node, has_served),
+            self.nodes[&node].disk.last_stop,
+        )
+        .expect("our own rows load");
         self.node_mut(node).journal = Some(copy.stored_rows().collect());
         self.serve_from(node, copy, has_served)?;
         let process = self.nodes[&node].process.as_ref()?;
