@@ -113,10 +113,12 @@ fn a_phone_that_has_dialled_is_connected_to() {
     let mut world = World::center(4, Net::clean());
     world.add_agent("bob", 1);
     world.add_agent("amy", 2);
+    world.equip("amy", "11");
     let phone = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
     world.connect(phone, 2);
     world.unbind_phone("amy");
     world.bind_phone("amy", 2);
+    world.run(100);
     world.dial("amy", "bob").unwrap();
     world.expect(10_000, "they talk", |w| w.see("amy").is_up() && w.see("bob").is_up());
     world.run(2_000);
