@@ -201,6 +201,7 @@ impl Store {
                     }
                 }
             }
+            self.sending.outbox.lock().add_due_checks(Instant::now());
             if self.sending.outbox.lock().is_empty() || !may_work(core) {
                 continue;
             }
@@ -347,7 +348,8 @@ impl Store {
                 Ok(link.vault.put_claim(settings.claim).await?)
             };
             resealing.await.map_err(|status: Status| {
-                Status::unavailable(format!(
+                // The command line would repeat an unavailable call for minutes, and say nothing.
+                Status::failed_precondition(format!(
                     "the storage {} has not got the new key ({}); keep the former key, and try again",
                     settings.name,
                     status.message()

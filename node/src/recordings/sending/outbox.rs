@@ -19,6 +19,8 @@ pub(super) const WAITING_MAX: usize = 1_000_000;
 /// The pause after a failure doubles from a second up to this.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(32);
 const LEFT_TO_THE_FIRST: Duration = Duration::from_secs(120);
+/// A write that a dead node has begun may land after an erasure, until its signature ends after a quarter of an hour.
+const LATE_WRITES_AFTER: [Duration; 2] = [Duration::from_mins(1), Duration::from_mins(20)];
 /// One look passes so many tasks of each kind at most.
 const LOOKED_AT_MAX: usize = 2_000;
 
@@ -89,6 +91,8 @@ pub(super) struct Outbox {
     by_age: BTreeMap<StorageId, BTreeSet<(Instant, ContactId)>>,
     running: BTreeMap<ContactId, (StorageId, Task)>,
     checks: usize,
+    /// Checks that are not due yet. If this node stops, the daily audit makes up for them.
+    later: BTreeSet<(Instant, ContactId, StorageId)>,
 }
 
 impl Outbox {
@@ -162,6 +166,21 @@ impl Outbox {
     pub(super) fn add(&mut self, contact: ContactId, storage: StorageId, task: Task, now: Instant) {
         if self.jobs.get(&contact).is_none_or(|job| task < job.task) {
             self.put(contact, (storage, task, Turn::Own), now);
+        }
+    }
+
+    /// Has a recording checked again after its erasure, for objects that come late (invariant V2).
+    pub(super) fn check_later(&mut self, contact: ContactId, storage: StorageId, now: Instant) {
+        if self.later.len() < WAITING_MAX {
+            self.later.extend(LATE_WRITES_AFTER.map(|after| (now + after, contact, storage)));
+        }
+    }
+
+    pub(super) fn add_due_checks(&mut self, now: Instant) {
+        while let Some(&(_, contact, storage)) = self.later.first().filter(|(due, ..)| *due <= now)
+        {
+            self.later.pop_first();
+            self.add(contact, storage, Task::Check, now);
         }
     }
 
@@ -259,6 +278,20 @@ mod tests {
         assert_eq!(take(&mut outbox, 9, now + LEFT_TO_THE_FIRST), [5]);
         outbox.keep_storages(|_| false);
         assert!(outbox.is_empty() && outbox.own.is_empty());
+    }
+
+    // Goal: an erased recording is checked twice more, and does not count as waiting until then.
+    #[test]
+    fn late_writes_are_looked_for() {
+        let (mut outbox, now) = (Outbox::default(), Instant::now());
+        outbox.check_later(call(1), STORAGE, now);
+        for due in LATE_WRITES_AFTER.map(|after| now + after) {
+            outbox.add_due_checks(due - Duration::from_secs(1));
+            assert!(outbox.is_empty());
+            outbox.add_due_checks(due);
+            assert_eq!(outbox.take(STORAGE, 9, due, |_| true), [(call(1), Task::Check)]);
+            outbox.finish(call(1), true, due);
+        }
     }
 
     // Goal: an erasure that comes while its recording is being sent is neither run beside that, nor forgotten with it.

@@ -1,6 +1,9 @@
 //! Takes one step for one recording in a storage. Each can be broken off anywhere, and taken again by any node.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
 use tandem_cluster::{
     command::Command,
@@ -307,6 +310,9 @@ impl Store {
                     || sent.audio.is_some_and(|audio| audio.edition == *edition)
             };
             if present.is_some_and(is_in_use) {
+                if entry.is_erased() || !entry.erased.is_empty() {
+                    self.sending.outbox.lock().check_later(*contact, link.id(), Instant::now());
+                }
                 link.note_whole(*contact);
                 return Ok(());
             }
