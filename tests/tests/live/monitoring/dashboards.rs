@@ -84,11 +84,20 @@ pub(super) async fn until_all_have_data(prometheus: &Prometheus) {
         assert!(!prometheus.had_data(planted).unwrap(), "{planted}");
     }
 
-    // One side of an `or` or `unless` may be misspelt, and the query have data.
-    let rules = read(RULES);
+    assert_served(prometheus, |metric| !metric.starts_with(OF_STORAGES));
+}
+
+/// These metrics exist only in a cluster with a storage, so the test of its alert checks them.
+pub(super) const OF_STORAGES: &str = "tandem_storage_";
+
+/// One side of an `or` or `unless` may be misspelt, and the query have data.
+pub(super) fn assert_served(prometheus: &Prometheus, is_chosen: impl Fn(&str) -> bool) {
+    let (dashboards, rules) = (dashboards(), read(RULES));
     let expressions = alerts(&rules).map(|(_, rule)| rule.split_once("labels:").unwrap().0);
     let all: Vec<&str> = dashboards.iter().flat_map(queries).chain(expressions).collect();
-    let named: BTreeSet<String> = all.iter().flat_map(|query| metrics_in(query)).collect();
+    let named: BTreeSet<String> =
+        all.iter().flat_map(|query| metrics_in(query)).filter(|metric| is_chosen(metric)).collect();
+    assert!(!named.is_empty());
     let served = prometheus.metrics();
     let unknown: Vec<&String> = named.difference(&served).collect();
     assert!(unknown.is_empty(), "no program serves {unknown:?}");

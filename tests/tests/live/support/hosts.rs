@@ -57,6 +57,19 @@ impl Ground for Hosts {
     }
 }
 
+fn give_disks(plan: &mut Plan) -> Vec<Disk> {
+    let mut disks = Vec::new();
+    for site in &mut plan.sites {
+        let dir = plan.dir.join(format!("{}-disk", site.name));
+        fs::create_dir(&dir).unwrap();
+        site.data_dir = dir.join("data");
+        let commit_interval_s = COMMIT_INTERVAL_S;
+        let settings = Settings { bytes: DISK_BYTES, dir, commit_interval_s };
+        disks.push(Disk::start(settings).unwrap());
+    }
+    disks
+}
+
 impl Lab {
     /// Prepared on hosts with networks of their own, with the timing that a node has by default.
     pub(crate) fn prepare_on_hosts(adapt: impl FnOnce(Plan) -> Plan) -> Self {
@@ -75,15 +88,21 @@ impl Lab {
     pub(crate) fn prepare_on_disks(adapt: impl FnOnce(Plan) -> Plan) -> Self {
         let mut disks = Vec::new();
         let mut lab = Self::prepare_on_hosts(|mut plan| {
-            for site in &mut plan.sites {
-                let dir = plan.dir.join(format!("{}-disk", site.name));
-                fs::create_dir(&dir).unwrap();
-                site.data_dir = dir.join("data");
-                let commit_interval_s = COMMIT_INTERVAL_S;
-                let settings = Settings { bytes: DISK_BYTES, dir, commit_interval_s };
-                disks.push(Disk::start(settings).unwrap());
-            }
+            disks = give_disks(&mut plan);
             adapt(plan)
+        });
+        lab.disks = disks;
+        lab
+    }
+
+    /// Such disks for a cluster on the loopback. How full the machine's own disk is then does not matter.
+    pub(crate) fn prepare_on_loopback_and_disks() -> Self {
+        let mut disks = Vec::new();
+        let mut lab = Self::prepare_at(Block::take(), |dir, block| {
+            let mut plan = Plan::three_sites(dir, &programs(), block);
+            plan.timing = Timing::BETWEEN_CITIES;
+            disks = give_disks(&mut plan);
+            plan
         });
         lab.disks = disks;
         lab
