@@ -1,7 +1,7 @@
 //! Holds an upgrade: all nodes run the new program, the machine version stays, and each can go back.
 //!
 //! A held node tells the log that it supports only the version in force, so no leader raises it. The hold cannot be in the
-//! log, which the old program must still read. It is a [`marker`] at each node, and held nodes pass it on.
+//! log, which the old program must still read. It is a marker at each node, and held nodes pass it on.
 
 mod marker;
 
