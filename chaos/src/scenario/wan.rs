@@ -116,6 +116,11 @@ impl Wan {
         self.longest_us.div_ceil(1_000)
     }
 
+    /// Lets the router carry packets in rounds, which costs less and delays them a little.
+    pub(crate) fn rest_between_rounds(&self, rest_us: u64) {
+        self.lab.router().rest_between_rounds(rest_us);
+    }
+
     /// A port on the loopback address of a city's host.
     pub(crate) fn listen(&self, city: usize, port: u16) -> Result<TcpListener> {
         let bind = || TcpListener::bind((Ipv4Addr::LOCALHOST, port));

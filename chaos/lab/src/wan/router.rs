@@ -3,6 +3,7 @@
 use std::collections::BinaryHeap;
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -42,6 +43,7 @@ struct Running {
     network: Arc<Mutex<Network>>,
     /// Written to once, to stop the thread.
     stop: Arc<OwnedFd>,
+    rest_us: Arc<AtomicU64>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -55,10 +57,18 @@ impl Router {
         let network = Arc::new(Mutex::new(network));
         let stop = Arc::new(eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?);
         let mut engine = Engine::new(network.clone(), devices, stop.clone());
+        let rest_us = engine.rest_us.clone();
         let thread = std::thread::Builder::new()
             .name("wan router".to_owned())
             .spawn(move || engine.run())?;
-        Ok(Self(Arc::new(Running { network, stop, thread: Some(thread) })))
+        Ok(Self(Arc::new(Running { network, stop, rest_us, thread: Some(thread) })))
+    }
+
+    /// Lets packets gather for so long, instead of waking for each. Under a heavy load that saves
+    /// the router and the receivers most of their wakings. A packet is then up to twice that time
+    /// later than its link says.
+    pub fn rest_between_rounds(&self, rest_us: u64) {
+        self.0.rest_us.store(rest_us, Ordering::Relaxed);
     }
 
     /// Sets every link from one party to the other, in this direction only. Packets under way keep
@@ -176,6 +186,8 @@ struct Engine<D> {
     /// None once a device is gone.
     devices: Vec<Option<D>>,
     stop: Arc<OwnedFd>,
+    /// See [`Router::rest_between_rounds`].
+    rest_us: Arc<AtomicU64>,
     clock: Clock,
     departures: BinaryHeap<Departure>,
     in_flight_bytes: usize,
@@ -210,6 +222,7 @@ impl<D: AsFd> Engine<D> {
             network,
             devices: devices.into_iter().map(Some).collect(),
             stop,
+            rest_us: Arc::default(),
             clock: Clock(Instant::now()),
             departures: BinaryHeap::new(),
             in_flight_bytes: 0,
@@ -230,12 +243,16 @@ impl<D: AsFd> Engine<D> {
                     return;
                 }
             };
+            let mut is_all_read = true;
             for host in ready {
-                self.read(host);
+                is_all_read &= self.read(host) == Pending::Nothing;
                 // Between hosts, so that a flood from one does not delay what is due.
                 self.deliver();
             }
             pending = self.deliver();
+            if is_all_read && pending == Pending::Nothing {
+                std::thread::sleep(Duration::from_micros(self.rest_us.load(Ordering::Relaxed)));
+            }
         }
     }
 
@@ -270,17 +287,18 @@ impl<D: AsFd> Engine<D> {
     }
 
     /// Takes the packets that a host has sent, up to a batch.
-    fn read(&mut self, host: HostIndex) {
+    fn read(&mut self, host: HostIndex) -> Pending {
         for _ in 0..READ_BATCH {
-            let Some(Some(device)) = self.devices.get(host.0) else { return };
+            let Some(Some(device)) = self.devices.get(host.0) else { return Pending::Nothing };
             match rustix::io::read(device, &mut self.buffer[..]) {
-                Ok(0) => return self.lose_device(host, Errno::PIPE),
+                Ok(0) => self.lose_device(host, Errno::PIPE),
                 Ok(len) => self.accept(host, len),
                 Err(Errno::INTR) => {}
-                Err(Errno::AGAIN) => return,
-                Err(errno) => return self.lose_device(host, errno),
+                Err(Errno::AGAIN) => return Pending::Nothing,
+                Err(errno) => self.lose_device(host, errno),
             }
         }
+        Pending::More
     }
 
     fn accept(&mut self, host: HostIndex, len: usize) {

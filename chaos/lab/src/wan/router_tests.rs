@@ -28,7 +28,14 @@ fn has_nothing(host: &UnixDatagram) -> bool {
 /// Packets arrive whole, in order, never before their delay.
 #[test]
 fn packets_arrive_in_order_and_not_early() {
+    for rest_us in [0, 5_000] {
+        arrive_in_order_and_not_early(rest_us);
+    }
+}
+
+fn arrive_in_order_and_not_early(rest_us: u64) {
     let (router, a, b) = router();
+    router.rest_between_rounds(rest_us);
     let delay = Duration::from_millis(30);
     router.set(&Party::All, &Party::All, &LinkSettings::delayed_us(30_000)).unwrap();
     let sent: Vec<Vec<u8>> = (0..100).map(|it| udp(A, B, (it, 9), 30 + usize::from(it))).collect();
