@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde::Serialize;
-use tandem_cluster::{ids::NodeId, machine::Machine, node::Verdict, refounding::Calls};
+use tandem_cluster::{ids::NodeId, machine::Machine, node::Verdict, refounding::Calls, seal};
 use tandem_raft_store::{
     DirectoryState, IdentityStage, JournalError, LogId, OpenError, StoppedJournal, StoppedStore,
     format::identity::IdentityRecord, survey,
@@ -17,6 +17,7 @@ use super::{
 };
 use tandem_node::{
     cluster::{replica::Replica, server::refound, upgrade::carry_hold},
+    keys,
     node_config::{self, Config},
 };
 
@@ -326,6 +327,26 @@ fn check_free(dir: &Path) -> Result<(), CliError> {
     }
 }
 
+/// Says so if the node could not open the secrets of this state. The key can still be added before the node starts.
+fn missing_key(state: &Machine, config: &Config) -> Option<String> {
+    let file = &config.security.cluster_key;
+    let key = match keys::read(file) {
+        Ok(key) => key,
+        Err(error) => return Some(error.to_string()),
+    };
+    let secrets = state.secrets();
+    let is_closed = |(context, sealed): &&(Vec<u8>, _)| seal::open(&key, context, sealed).is_err();
+    let closed = secrets.iter().filter(is_closed).count();
+    (closed > 0).then(|| {
+        format!(
+            "{closed} of {} passwords and other secrets do not open with the keys in {}. If the cluster key has changed \
+             since, append the lines of cluster.former.key to that file on every host, before the nodes start.",
+            secrets.len(),
+            file.display()
+        )
+    })
+}
+
 /// What came of it.
 #[derive(Debug, Serialize)]
 struct Founded {
@@ -381,6 +402,9 @@ fn found(
              --although-diverged"
                 .into(),
         ));
+    }
+    if let Some(warning) = missing_key(&stopped.machine.0, &config) {
+        output::say(&format!("\nwarning: {warning}"));
     }
     let later = calls_of.map(open).transpose()?.map(|later| later.take_machine().0.0);
     if !founding.yes {
