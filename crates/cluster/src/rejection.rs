@@ -186,7 +186,7 @@ pub enum Rejection {
     /// Not every member knows the command yet.
     #[error(
         "this command needs machine version {needs}, but the cluster is at version {in_force}; upgrade every node, \
-         then try again"
+         finish an upgrade that is held, then try again"
     )]
     VersionMustBeInForce {
         /// The first version that knows the command.

@@ -72,7 +72,7 @@ impl State {
             if let Some(new) = path.iter().copied().find(|it| self.is_too_new(it)).or_else(in_value)
             {
                 return Err(unfit(format!(
-                    "{} needs machine version {}: upgrade every node first",
+                    "{} needs machine version {}: upgrade every node first, and finish an upgrade that is held",
                     new.key, new.since
                 )));
             }
