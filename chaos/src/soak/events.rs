@@ -81,8 +81,10 @@ impl Books {
             "contact-entered" | "contact-confirmed" => drop(waiting.insert(place)),
             "contact-unconfirmed" => drop(waiting.remove(&place)),
             "offer-made" | "contact-left" | "contact-connected" | "contact-completed" => {
-                let earlier = waiting.first().filter(|(first_ms, _)| *first_ms < arrival_ms);
-                if let Some((_, earlier)) = earlier.filter(|_| kind == "offer-made") {
+                if kind == "offer-made"
+                    && let Some((first_ms, earlier)) = waiting.first()
+                    && *first_ms < arrival_ms
+                {
                     self.problems
                         .push(format!("{} was offered before {earlier}, who came first", place.1));
                 }

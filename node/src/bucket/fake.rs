@@ -78,8 +78,10 @@ fn answer(habit: Habit, objects: &Objects, request: &Request<Bytes>) -> Response
     match (habit, request.method()) {
         (Habit::Refuses(status, code), _) => refuse(status, code),
         (_, &Method::PUT) => {
-            let keeps = habit != Habit::HasNoVersions;
-            let number = latest.filter(|_| keeps).map_or(0, |(_, number)| number + 1);
+            let number = match latest {
+                Some((_, number)) if habit != Habit::HasNoVersions => number + 1,
+                _ => 0,
+            };
             let body = request.body().clone();
             let cut = if habit == Habit::CutsObjects { body.len().min(9) } else { body.len() };
             objects.insert((key, number), body.slice(..cut));

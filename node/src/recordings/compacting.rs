@@ -138,7 +138,7 @@ impl Store {
 
     /// Compacts this node's copy if its tenant wants that. What is under a legal hold stays as it was recorded.
     pub(super) async fn compact(&self, core: &Core, entry: &Entry) -> Result<(), Status> {
-        let Some(made) = entry.made.as_ref().filter(|_| !entry.is_held) else { return Ok(()) };
+        let Entry { made: Some(made), is_held: false, .. } = entry else { return Ok(()) };
         let (contact, length) = (made.about.contact, made.length);
         let is_wanted = core.store.read(|replica, _| {
             replica.0.queue().compacts_recordings(made.about.tenant)

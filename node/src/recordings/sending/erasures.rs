@@ -51,8 +51,8 @@ impl Link {
         }
         let mut keys = BTreeMap::new();
         for version in self.vault.bucket.versions(names::ERASURES).await? {
-            if let Some((edition, _)) =
-                names::read_erasure(&version.key).filter(|_| version.is_current)
+            if version.is_current
+                && let Some((edition, _)) = names::read_erasure(&version.key)
             {
                 keys.insert(edition, version.key);
             }

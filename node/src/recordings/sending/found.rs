@@ -60,8 +60,9 @@ impl Seen<'_> {
             propose(core, StorageCommand::SkipOrdinals(contact.ordinal)).await?;
         }
         let is_lifted = self.sent().is_some_and(|known| known.is_held) && sent.audio.is_none();
-        if let Some(name) = &tenant
-            && let Some(known) = self.entry.made.as_ref().filter(|_| is_lifted)
+        if is_lifted
+            && let Some(name) = &tenant
+            && let Some(known) = &self.entry.made
             && let Some(note) = self.link.erasure_of(core, name, &known.about).await?
         {
             // The backup's hold may have kept the caller's number through the first repetition.

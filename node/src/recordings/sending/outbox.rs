@@ -214,7 +214,9 @@ impl Outbox {
         if self.jobs.get(&contact).map(|job| (job.storage, job.task)) != ran {
             return;
         }
-        if let Some(job) = self.remove(contact).filter(|_| !is_done) {
+        if let Some(job) = self.remove(contact)
+            && !is_done
+        {
             let pause = Duration::from_secs(1 << job.failures.min(16)).min(RETRY_AFTER_MAX);
             let failures = job.failures.saturating_add(1);
             self.insert(contact, Job { failures, not_before: now + pause, ..job });

@@ -252,8 +252,9 @@ impl Store {
     async fn revise(&self, seen: &Seen<'_>, made: &Made) -> Result<(), Status> {
         let Seen { link, contact, entry, .. } = seen;
         let written = async {
-            let Some(sent) = seen.sent().filter(|_| !entry.is_erased()) else {
-                return Ok((None, made.length, Stored::default()));
+            let sent = match seen.sent() {
+                Some(sent) if !entry.is_erased() => sent,
+                _ => return Ok((None, made.length, Stored::default())),
             };
             let audio = match sent.audio {
                 Some(audio) if sent.erased != entry.erased_for_note() => {
