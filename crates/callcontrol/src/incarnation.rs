@@ -74,6 +74,9 @@ impl CallControl {
             asking: Asking::No,
         });
         self.core.judge_lease(now);
+        if grant.is_some() && side == Side::Cluster {
+            self.confirm_emergency_legs();
+        }
     }
 }
 

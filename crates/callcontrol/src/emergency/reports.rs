@@ -101,6 +101,20 @@ impl CallControl {
         }
     }
 
+    /// Describes the legs of emergency calls to their relays again, after this node was away. Another node may have taken
+    /// a call and ended it meanwhile. The log then has no row of it any more, and only the relay can tell.
+    pub(crate) fn confirm_emergency_legs(&mut self) {
+        let legs = self.core.emergencies.calls.values().flat_map(LocalCall::leg_ids);
+        for id in legs.collect::<Vec<_>>() {
+            self.with_leg(id, |core, leg| {
+                if leg.is_established() {
+                    leg.media.told = None;
+                    core.sync_media(leg);
+                }
+            });
+        }
+    }
+
     /// Another node has one leg of this call, so it has both. This one must not hang up the other.
     pub(crate) fn abandon_emergency_call(&mut self, leg: LegId) {
         let legs: Vec<LegId> =
