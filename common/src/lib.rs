@@ -2,6 +2,7 @@
 //! health over HTTP, and the common parts of the settings file. Nothing here knows about calls or queues.
 
 pub mod config;
+pub mod id_map;
 pub mod identity;
 pub mod journal;
 pub mod manual;

@@ -185,6 +185,7 @@ impl Relay {
             sessions_max: config.sessions_max as usize,
             times: SessionTimes {
                 media_stopped_after_us: config.media_stopped_after_ms * 1_000,
+                fill_after_us: config.fill_silence_after_ms * 1_000,
                 idle_us: config.session_idle_ms * 1_000,
             },
             ports: PortPool::new(config.ports()?, incarnation),

@@ -131,16 +131,24 @@ impl Newcomers {
         }
     }
 
+    /// What those who come to a queue ask for. Who meets one of these may get some of them.
+    pub fn asked_of<'a>(
+        &'a self,
+        state: &'a State,
+        queue: QueueId,
+    ) -> impl Iterator<Item = &'a SharedRequirement> {
+        let (by_numbers, own) = match self.asked.get(&queue) {
+            Some(asked) => (Some(asked), None),
+            // No number leads there: who comes from another queue asks for what this one does.
+            None => (None, state.queues.get(&queue).map(|queue| &queue.requirement)),
+        };
+        by_numbers.into_iter().flatten().chain(own)
+    }
+
     /// True when some of those who come to a queue may go to this agent, who serves it.
     #[must_use]
     pub fn may_come_to(&self, state: &State, agent: &Agent, queue: QueueId) -> bool {
         let abilities = agent.abilities();
-        match self.asked.get(&queue) {
-            Some(asked) => asked.iter().any(|asked| asked.is_met(&abilities)),
-            // No number leads there: who comes from another queue asks for what this one does.
-            None => {
-                state.queues.get(&queue).is_some_and(|queue| queue.requirement.is_met(&abilities))
-            }
-        }
+        self.asked_of(state, queue).any(|asked| asked.is_met(&abilities))
     }
 }

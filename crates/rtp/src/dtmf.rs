@@ -182,6 +182,12 @@ impl DtmfReceiver {
         self.pressed.replace(press).and_then(Press::report)
     }
 
+    /// When [`Self::handle_tick`] stops waiting for the end of a press.
+    pub(crate) fn gives_up_at(&self) -> Option<MonotonicTime> {
+        let press = self.pressed.filter(|press| press.reported == Reported::No)?;
+        Some(press.heard_at.plus_micros(DTMF_LOST_END_US))
+    }
+
     /// Returns the press whose ends never came, once it has been silent for long enough.
     pub fn handle_tick(&mut self, now: MonotonicTime) -> Option<DtmfEvent> {
         let press = self.pressed?;

@@ -81,6 +81,11 @@ impl ToneReceiver {
         ended
     }
 
+    /// When [`Self::handle_tick`] stops waiting for more audio.
+    pub(crate) fn gives_up_at(&self) -> Option<MonotonicTime> {
+        self.last.map(|(.., at)| at.plus_micros(DTMF_LOST_END_US))
+    }
+
     /// Returns the press behind which no audio has come.
     pub fn handle_tick(&mut self, now: MonotonicTime) -> Option<DtmfEvent> {
         self.last.take_if(|(.., at)| now.micros_since(*at) >= DTMF_LOST_END_US)?;

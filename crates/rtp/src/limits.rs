@@ -72,7 +72,7 @@ pub const TIMESTAMP_SLACK: i64 = 120 * SAMPLES_PER_MS as i64;
 pub const CATCH_UP_FRAMES_MAX: u32 = 5;
 /// Silence of the source that is heard after which another one of the same peer takes its place, in microseconds: ten packets.
 pub const SOURCE_SILENT_US: u64 = 200_000;
-/// Silence of a bridged peer after which the relay fills in, in microseconds. Long enough for a
+/// Silence of a bridged peer after which the relay fills in by default, in microseconds. Long enough for a
 /// network or machine that stalls: what comes late after a filled-in frame is dropped. Nobody
 /// hears the difference between silence and nothing, only media timers do.
 pub const FILL_AFTER_US: u64 = 1_000_000;

@@ -64,6 +64,9 @@ pub struct RelayConfig {
     /// Silence of a phone after which its owner is told, in milliseconds.
     #[serde(default = "defaults::media_stopped_after_ms")]
     pub media_stopped_after_ms: u64,
+    /// Silence of the other party after which the relay sends silence itself, in milliseconds.
+    #[serde(default = "defaults::fill_silence_after_ms")]
+    pub fill_silence_after_ms: u64,
     /// Silence of both phone and owner after which a session ends, in milliseconds.
     #[serde(default = "defaults::session_idle_ms")]
     pub session_idle_ms: u64,
@@ -148,6 +151,7 @@ impl RelayConfig {
         "data_dir",
         "sessions_max",
         "media_stopped_after_ms",
+        "fill_silence_after_ms",
         "session_idle_ms",
         "link_flows_max",
         "orphan_exit_ms",
@@ -204,6 +208,10 @@ impl RelayConfig {
             if !(100..=86_400_000).contains(&value) {
                 return invalid(key, format!("{value} ms"), "use 100 ms to one day");
             }
+        }
+        if !(defaults::fill_silence_after_ms()..=86_400_000).contains(&self.fill_silence_after_ms) {
+            let problem = format!("{} ms", self.fill_silence_after_ms);
+            return invalid("fill_silence_after_ms", problem, "use 1000 ms to one day");
         }
         Ok(())
     }
@@ -276,6 +284,9 @@ mod defaults {
     pub(super) fn media_stopped_after_ms() -> u64 {
         5_000
     }
+    pub(super) fn fill_silence_after_ms() -> u64 {
+        tandem_rtp::limits::FILL_AFTER_US / 1_000
+    }
     pub(super) fn session_idle_ms() -> u64 {
         120_000
     }
@@ -335,7 +346,7 @@ key = "node.key"
         let good = parse(GOOD).expect("good settings").relay;
         assert_eq!(good.check(), Ok(()));
         type Change = (&'static str, fn(&mut RelayConfig));
-        let changes: [Change; 15] = [
+        let changes: [Change; 16] = [
             ("public_media_address", |c| c.public_media_address = Some([0, 0, 0, 0].into())),
             ("public_media_address", |c| c.public_media_address = "2001:db8::1".parse().ok()),
             ("id", |c| c.id = "Milan".to_owned()),
@@ -350,6 +361,7 @@ key = "node.key"
             ("link_flows_max", |c| c.link_flows_max = 10_001),
             ("workers", |c| c.workers = 33),
             ("media_stopped_after_ms", |c| c.media_stopped_after_ms = 99),
+            ("fill_silence_after_ms", |c| c.fill_silence_after_ms = 999),
             ("session_idle_ms", |c| c.session_idle_ms = 99),
         ];
         for (i, (key, change)) in changes.into_iter().enumerate() {

@@ -6,7 +6,6 @@
 //! than once, and none costs an allocation or a task. Making and ending sessions is
 //! `sessions.rs`. What does not live here: what becomes of a packet (`tandem-rtp`).
 
-mod ids;
 mod sessions;
 mod slot;
 mod worker;
@@ -18,6 +17,7 @@ use std::{
 };
 
 use parking_lot::{Mutex, RwLock};
+use tandem_common::id_map::IdMap;
 use tandem_rtp::{
     fence::EpochFence,
     ids::{LegId, NodeId},
@@ -34,7 +34,6 @@ use crate::{
     limits::RECORDED_BYTES_MAX, link::Links, ports::PortPool,
 };
 
-use ids::IdMap;
 pub use sessions::{PutDone, PutRefused, Removed, WantedSession};
 use slot::{Scratch, Slot};
 use worker::WorkerHandle;
@@ -242,7 +241,11 @@ mod tests {
             address: config.media_address,
             public_address: config.media_address,
             sessions_max: 10,
-            times: SessionTimes { media_stopped_after_us: 1_000_000, idle_us: 60_000_000 },
+            times: SessionTimes {
+                media_stopped_after_us: 1_000_000,
+                fill_after_us: 1_000_000,
+                idle_us: 60_000_000,
+            },
             ports: PortPool::new(config.ports().expect("a range"), 0),
             counters: Arc::default(),
             events: Arc::default(),

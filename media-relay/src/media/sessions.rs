@@ -295,6 +295,7 @@ impl MediaPlane {
             rtp: sockets.rtp,
             rtcp: sockets.rtcp.map_or_else(OnceLock::new, OnceLock::from),
             state: Mutex::new(SlotState { session, links, activity: Activity::Active }),
+            rests_until_us: 0.into(),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
         let local_rtp = slot.local_rtp(self);

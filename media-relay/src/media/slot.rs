@@ -4,7 +4,10 @@ use std::{
     io,
     net::{SocketAddr, UdpSocket},
     ops::Range,
-    sync::OnceLock,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use parking_lot::Mutex;
@@ -29,6 +32,8 @@ pub(super) struct Slot {
     /// Absent as long as RTCP shares the RTP port.
     pub(super) rtcp: OnceLock<UdpSocket>,
     pub(super) state: Mutex<SlotState>,
+    /// A copy of [`MediaSession::rests_until`], which the tick reads without the lock.
+    pub(super) rests_until_us: AtomicU64,
 }
 
 /// What changes while a slot lives.
@@ -114,6 +119,10 @@ impl Slot {
         })
     }
 
+    pub(super) fn rests(&self, now: MonotonicTime) -> bool {
+        now.as_micros() < self.rests_until_us.load(Ordering::Relaxed)
+    }
+
     /// Runs one tick; says whether the session ended by it.
     pub(super) fn handle_tick(
         &self,
@@ -174,6 +183,7 @@ impl Slot {
         };
         let result = handle(session, &mut sink);
         *activity = sink.activity;
+        self.rests_until_us.store(session.rests_until().as_micros(), Ordering::Relaxed);
         plane.captures.add(now, plane.first_take.wrapping_add(self.key), session.take_captured());
         for event in sink.events {
             plane.events.publish(owner.node, self.leg, epoch, &event);

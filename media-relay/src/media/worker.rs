@@ -27,12 +27,12 @@ use rustix::{
         timerfd_settime,
     },
 };
+use tandem_common::id_map::IdMap;
 use tandem_rtp::{limits::DATAGRAM_MAX, session::Channel};
 use tokio::sync::oneshot;
 
 use super::{
     MediaPlane,
-    ids::IdMap,
     slot::{Activity, Scratch, Slot},
 };
 use crate::limits::{LET_GO_MAX, OWNER_CHECK_TICKS, POLL_EVENTS_MAX, TICK};
@@ -300,10 +300,13 @@ impl<'a> Worker<'a> {
         self.ticks += 1;
         let listening = self.ticks.is_multiple_of(OWNER_CHECK_TICKS);
         let owners = listening.then(|| self.plane.events.listening());
-        let mut ended = Vec::new();
+        let (began, mut ended) = (self.plane.clock.now(), Vec::new());
         for slot in self.slots.values() {
             if let Some(owners) = &owners {
-                slot.note_owner(self.plane.clock.now(), owners);
+                slot.note_owner(began, owners);
+            }
+            if slot.rests(began) {
+                continue;
             }
             let ticked = catch_unwind(AssertUnwindSafe(|| {
                 let now = self.plane.clock.now();

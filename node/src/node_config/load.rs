@@ -268,6 +268,7 @@ link = "127.0.1.1:7301"
 data_dir = "relay"
 sessions_max = 1000
 media_stopped_after_ms = 5000
+fill_silence_after_ms = 1000
 session_idle_ms = 120000
 link_flows_max = 2000
 orphan_exit_ms = 600000

@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use super::{
     Generator, MediaFlow, MediaFormat, MediaSession, Peer, Refusal, Reports, RtpPress,
-    SessionDescription, SessionTimes, Shared, Source, playing::Playback,
+    SessionDescription, SessionTimes, Shared, Source, Stir, playing::Playback,
 };
 use crate::{
     dtmf::DtmfReceiver,
@@ -101,6 +101,7 @@ impl MediaSession {
             times,
             created_at: now,
             alive_at: now,
+            stir: Stir::Stirred,
             sent: 0,
             shared,
         };
@@ -143,6 +144,7 @@ impl MediaSession {
         description: SessionDescription,
     ) -> Result<(), DescribeRefused> {
         self.admit(&description)?;
+        self.stir = Stir::Stirred;
         let taken_over = description.epoch != self.epoch;
         if taken_over && let Some(player) = &mut self.player {
             player.owner_changes();

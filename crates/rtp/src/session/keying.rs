@@ -4,7 +4,7 @@
 //! Such a press stands in the phone's own stream, with its SSRC and clock and in place of its audio. So the
 //! peers' relays, of whatever release, cannot tell it from one that the phone sent.
 
-use super::{DropReason, MediaSession, Sink};
+use super::{DropReason, MediaSession, Sink, Stir};
 use crate::{
     commands::{Commands, Passage},
     dtmf::{Belongs, Digit, DtmfEvent, EventPayload},
@@ -199,6 +199,7 @@ impl MediaSession {
     }
 
     fn count_key(&mut self, press: DtmfEvent) {
+        self.stir = Stir::Stirred;
         self.keys.count(press);
         if let Some(player) = &mut self.player {
             player.key_pressed();

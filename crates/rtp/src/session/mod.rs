@@ -17,6 +17,7 @@ mod oversight;
 mod peers;
 mod playing;
 mod reports;
+mod resting;
 
 use std::{collections::VecDeque, net::SocketAddr, sync::Arc};
 
@@ -53,6 +54,7 @@ pub use oversight::OversightDescription;
 pub use peers::Sender;
 use playing::Generator;
 use reports::Reports;
+use resting::Stir;
 
 /// What a session wants done.
 pub enum Output<'a> {
@@ -177,6 +179,8 @@ pub enum DropReason {
 pub struct SessionTimes {
     /// Silence of the phone after which [`SessionEvent::Stopped`] is said, in microseconds.
     pub media_stopped_after_us: u64,
+    /// Silence of a bridged peer after which the session sends silence itself, in microseconds.
+    pub fill_after_us: u64,
     /// Silence of phone and owner after which the session ends, in microseconds.
     pub idle_us: u64,
 }
@@ -249,6 +253,7 @@ pub struct MediaSession {
     created_at: MonotonicTime,
     /// When phone or owner was heard last.
     alive_at: MonotonicTime,
+    stir: Stir,
     sent: u64,
     shared: Arc<Shared>,
 }
@@ -305,8 +310,12 @@ impl MediaSession {
     }
 
     /// Does what is due: generated frames, reports, lost key presses, silence. To be called every
-    /// 20 ms; a late call is made up for within a bound.
+    /// 20 ms, unless it [rests](Self::rests_until); a late call is made up for within a bound.
     pub fn handle_tick(&mut self, now: MonotonicTime, sink: &mut impl Sink) {
+        if now < self.rests_until() {
+            return;
+        }
+        self.stir = Stir::Settled;
         self.play(now, sink);
         self.tick_oversight(now, sink);
         self.announce_restart(sink);

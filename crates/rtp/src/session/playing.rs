@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use super::{Channel, MediaSession, Output, Sink, Source};
 use crate::{
-    limits::{CATCH_UP_FRAMES_MAX, FILL_AFTER_US, FRAME_US, PLAY_ON_US},
+    limits::{CATCH_UP_FRAMES_MAX, FRAME_US, PLAY_ON_US},
     sounds::{Frame, Music, Tone},
     time::MonotonicTime,
 };
@@ -109,7 +109,7 @@ impl MediaSession {
         plays_on
             .filter(|_| silent_us < PLAY_ON_US)
             .or(self.mixer.is_some().then_some(Playback::Mix))
-            .or((silent_us >= FILL_AFTER_US).then_some(Playback::Silence))
+            .or((silent_us >= self.times.fill_after_us).then_some(Playback::Silence))
     }
 
     /// `None` for a mix, whose frames can be taken only once.

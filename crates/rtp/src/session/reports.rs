@@ -18,7 +18,7 @@ use crate::{
 /// The RTCP side of a session.
 pub(super) struct Reports {
     cname: String,
-    next_at: MonotonicTime,
+    pub(super) next_at: MonotonicTime,
     count: u64,
     seed: u64,
     /// What had been sent, and under which SSRC, at the last report.

@@ -180,6 +180,10 @@ impl OutgoingStream {
         self.restarted.take()
     }
 
+    pub(crate) fn has_restarted(&self) -> bool {
+        self.restarted.is_some()
+    }
+
     /// Makes [`Self::take_restarted`] name the running SSRC once more.
     pub(crate) fn announce_again(&mut self) {
         self.restarted = Some(self.identity);

@@ -665,3 +665,17 @@ fn statistics_count() {
     assert_eq!((figures.received, figures.lost, figures.sent), (5, 2, sent));
     assert_eq!((figures.duration_ms, figures.largest_gap_ms, figures.jitter_us), (1_000, 60, 0));
 }
+
+// Goal: a session that only passes audio needs no tick for most of a second, and one that plays needs each.
+#[test]
+fn a_bridged_session_rests() {
+    let mut one = session(ms(0), description(1, peer(2)));
+    assert_eq!(one.rests_until(), ms(0));
+    ticks(&mut one, 0, 20);
+    assert_eq!(one.rests_until(), ms(1_000));
+    let mut wanted = description(1, MUSIC);
+    wanted.revision = Revision(2);
+    one.describe(ms(20), wanted).expect("newer");
+    assert_eq!(ticks(&mut one, 20, 120).rtp.len(), 5);
+    assert_eq!(one.rests_until(), ms(0));
+}

@@ -52,6 +52,7 @@ impl Lab {
                 data_dir: folder.join(format!("{id}-data")),
                 sessions_max: 500,
                 media_stopped_after_ms: 600,
+                fill_silence_after_ms: 1_000,
                 session_idle_ms: 600_000,
                 link_flows_max: 500,
                 orphan_exit_ms: 600_000,

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use tandem_common::id_map::IdMap;
 use tandem_routing::{
     entity::{LoginState, Site},
     ids::{AgentId, ContactId, QueueId, TenantId},
     name::Name,
     reach::Newcomers,
+    requirement::SharedRequirement,
 };
 
 use crate::api::{
@@ -24,11 +26,19 @@ pub(crate) struct Staff {
     pub(crate) ready: u64,
 }
 
+/// All that counting needs of a queue. It is looked up once for each agent who serves it, four times a second.
+#[derive(Debug)]
+struct Counted {
+    counts: Counts,
+    staff: Staff,
+    asked: Vec<SharedRequirement>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Census {
     cursors: (Cursor<Name>, Cursor<ContactId>, Cursor<AgentId>),
     newcomers: Newcomers,
-    queues: BTreeMap<QueueId, (Counts, Staff)>,
+    queues: IdMap<QueueId, Counted>,
     pub(crate) tenants: BTreeMap<TenantId, Staff>,
 }
 
@@ -36,30 +46,38 @@ impl Census {
     /// Counts while the look lasts. True once all are counted.
     pub(crate) fn go_on(&mut self, view: View<'_>, look: &Look) -> bool {
         let (state, (numbers, contacts, agents)) = (view.machine.queue(), &mut self.cursors);
-        numbers.each(look, state.numbers(), |row| self.newcomers.come_by(state, row))
-            && contacts.each(look, state.contacts(), |row| {
-                self.queues.entry(row.queue).or_default().0.add(row, view.now)
-            })
-            && agents.each(look, state.agents(), |agent| {
-                if agent.login == LoginState::LoggedOut {
-                    return;
-                }
-                let is_ready = state.is_available(agent);
-                let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
-                let of_tenant = self.tenants.entry(agent.tenant).or_default();
-                of_tenant.logged_in += 1;
-                of_tenant.ready += u64::from(is_ready);
-                for queue in agent.queues.iter() {
-                    let (_, staff) = self.queues.entry(*queue).or_default();
-                    let helps = self.newcomers.may_come_to(state, agent, *queue);
-                    staff.logged_in += 1;
-                    staff.able += u64::from(helps && is_asked);
-                    staff.ready += u64::from(is_ready && helps);
-                }
-            })
+        if !numbers.each(look, state.numbers(), |row| self.newcomers.come_by(state, row)) {
+            return false;
+        }
+        let begin = |queue: &QueueId| Counted {
+            counts: Counts::default(),
+            staff: Staff::default(),
+            asked: self.newcomers.asked_of(state, *queue).cloned().collect(),
+        };
+        contacts.each(look, state.contacts(), |row| {
+            self.queues.entry(row.queue).or_insert_with_key(begin).counts.add(row, view.now)
+        }) && agents.each(look, state.agents(), |agent| {
+            if agent.login == LoginState::LoggedOut {
+                return;
+            }
+            let is_ready = state.is_available(agent);
+            let is_asked = state.sites().get(&agent.site).is_some_and(Site::may_get_contacts);
+            let of_tenant = self.tenants.entry(agent.tenant).or_default();
+            of_tenant.logged_in += 1;
+            of_tenant.ready += u64::from(is_ready);
+            let abilities = agent.abilities();
+            for queue in agent.queues.iter() {
+                let Counted { staff, asked, .. } =
+                    self.queues.entry(*queue).or_insert_with_key(begin);
+                let helps = asked.iter().any(|asked| asked.is_met(&abilities));
+                staff.logged_in += 1;
+                staff.able += u64::from(helps && is_asked);
+                staff.ready += u64::from(is_ready && helps);
+            }
+        })
     }
 
     pub(crate) fn of(&self, queue: QueueId) -> (Counts, Staff) {
-        self.queues.get(&queue).copied().unwrap_or_default()
+        self.queues.get(&queue).map(|row| (row.counts, row.staff)).unwrap_or_default()
     }
 }

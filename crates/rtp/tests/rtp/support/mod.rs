@@ -21,8 +21,11 @@ use tandem_rtp::{
 };
 
 pub(crate) const PHONE: &str = "192.0.2.10:4000";
-pub(crate) const TIMES: SessionTimes =
-    SessionTimes { media_stopped_after_us: 2_000_000, idle_us: 60_000_000 };
+pub(crate) const TIMES: SessionTimes = SessionTimes {
+    media_stopped_after_us: 2_000_000,
+    fill_after_us: tandem_rtp::limits::FILL_AFTER_US,
+    idle_us: 60_000_000,
+};
 
 pub(crate) fn address(text: &str) -> SocketAddr {
     text.parse().expect("test address")
