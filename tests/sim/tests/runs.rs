@@ -40,6 +40,10 @@ const KEPT: &[(&str, &str)] = &[
     ("agent-hung-up-under-old-rules", include_str!("../plans/agent-hung-up-under-old-rules.json")),
     ("power-loss-just-after-a-merge", include_str!("../plans/power-loss-just-after-a-merge.json")),
     ("standby-misses-its-own-stop", include_str!("../plans/standby-misses-its-own-stop.json")),
+    (
+        "emergency-call-ends-during-a-cut",
+        include_str!("../plans/emergency-call-ends-during-a-cut.json"),
+    ),
     ("ending-leg-meets-a-fence", include_str!("../plans/ending-leg-meets-a-fence.json")),
     ("hang-up-just-before-a-merge", include_str!("../plans/hang-up-just-before-a-merge.json")),
     (
