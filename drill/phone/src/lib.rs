@@ -55,7 +55,9 @@ mod world;
 pub use error::PhoneError;
 pub use event::{Event, EventKind};
 pub use io::Transport;
-pub use media::{Background, KnownPrompt, KnownSound, Mix, SenderTag, SentAudio, SourceCheck};
+pub use media::{
+    Background, KnownPrompt, KnownSound, Mix, Packing, SenderTag, SentAudio, SourceCheck,
+};
 pub use report::{
     Anomaly, AnomalySeen, Attempt, CallKey, CallReport, CallState, CounterJump, EndCause, Gap,
     GapKind, Heard, HeardPrompt, HeardSpan, MediaReport, Modification, Role, RtcpReport,

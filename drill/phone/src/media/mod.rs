@@ -20,7 +20,6 @@ mod wav;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::num::NonZeroU8;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -31,7 +30,7 @@ pub use mix::{Background, Mix, VOICE_STEP_HZ};
 pub use packet::{RTP_HEADER_BYTES, RtpHeader, TelephoneEvent, digit_code};
 pub use prompts::{KnownPrompt, correlation};
 pub(crate) use receiver::ReceiveChange;
-pub use sender::SentAudio;
+pub use sender::{Packing, SentAudio};
 pub(crate) use sender::{SendFormat, Talking};
 pub(crate) use srtp::Keys;
 pub(crate) use stream::{Listening, Negotiated, Stream, StreamOptions};
@@ -81,8 +80,7 @@ pub(crate) struct MediaEvent {
 pub(crate) struct MediaPlane {
     streams: BTreeMap<StreamId, Stream>,
     slots: Vec<Vec<StreamId>>,
-    /// A stream sends one of so many packets.
-    one_packet_of: u64,
+    packing: Packing,
     serial: u64,
     /// The last slot, counted from the run's start, that was served.
     served: u64,
@@ -99,13 +97,12 @@ impl MediaPlane {
         known_sounds: Vec<KnownSound>,
         voices_hz: Vec<u16>,
         prompts: Vec<KnownPrompt>,
-        one_packet_of: NonZeroU8,
+        packing: Packing,
     ) -> Self {
-        let one_packet_of = u64::from(one_packet_of.get());
         Self {
             streams: BTreeMap::new(),
-            slots: vec![Vec::new(); (SLOTS * one_packet_of) as usize],
-            one_packet_of,
+            slots: vec![Vec::new(); (SLOTS * packing.frames_apart()) as usize],
+            packing,
             serial: 0,
             served: 0,
             last_alive: RunTime::START,
@@ -225,12 +222,13 @@ impl MediaPlane {
     pub(crate) fn tick(&mut self, now: RunTime, io: &mut dyn Io) {
         self.stay_alive(now);
         let due = now.as_us() / SLOT_US;
-        let round = SLOTS * self.one_packet_of;
+        let frames_apart = self.packing.frames_apart();
+        let round = SLOTS * frames_apart;
         let missed_rounds = (due - self.served) / round;
         if missed_rounds > CATCH_UP_PACKETS_MAX {
             let skipped = missed_rounds - CATCH_UP_PACKETS_MAX;
-            let packets = skipped * self.one_packet_of;
-            self.streams.values_mut().for_each(|stream| stream.skip_packets(packets));
+            let frames = skipped * frames_apart;
+            self.streams.values_mut().for_each(|stream| stream.skip_frames(frames));
             self.served += skipped * round;
         }
         while self.served < due {
@@ -238,8 +236,8 @@ impl MediaPlane {
             let slot = (self.served % round) as usize;
             for id in &self.slots[slot] {
                 if let Some(stream) = self.streams.get_mut(id) {
-                    stream.tick(now, *id, io);
-                    stream.skip_packets(self.one_packet_of - 1);
+                    stream.tick(now, *id, self.packing.frames(), io);
+                    stream.skip_frames(frames_apart - self.packing.frames());
                 }
             }
         }

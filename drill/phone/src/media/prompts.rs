@@ -5,12 +5,12 @@
 use std::fmt;
 use std::rc::Rc;
 
-use super::sender::PACKET_SAMPLES;
+use super::sender::FRAME_SAMPLES;
 use crate::limits::HEARD_SPANS_LISTED_MAX;
 use crate::report::HeardPrompt;
 use crate::time::RunTime;
 
-const PACKET: usize = PACKET_SAMPLES as usize;
+const PACKET: usize = FRAME_SAMPLES as usize;
 const SAMPLES_PER_MS: u64 = 8;
 /// A change from one law to the other leaves more than 0.999.
 const CORRELATION_MIN: f32 = 0.99;
@@ -106,7 +106,7 @@ impl Repertoire {
             self.packet(Spot { packet, ..spot })
                 .is_some_and(|it| energy(it) < 2.0 * LOUD_ENERGY_MIN)
         };
-        (1..spot.packet).all(is_quiet).then_some(spot.packet as u32 * PACKET_SAMPLES)
+        (1..spot.packet).all(is_quiet).then_some(spot.packet as u32 * FRAME_SAMPLES)
     }
 }
 
@@ -151,7 +151,7 @@ impl Listener {
         if next.is_none() {
             let lead_in = all.lead_in(spot);
             let pause_samples = last.map_or(0, |last| {
-                let apart = (last.others + 1).saturating_mul(PACKET_SAMPLES);
+                let apart = (last.others + 1).saturating_mul(FRAME_SAMPLES);
                 apart.saturating_sub(last.samples + lead_in.unwrap_or(0))
             });
             self.heard.push(HeardPrompt {

@@ -2,6 +2,7 @@
 //! happens to the signalling.
 
 use std::collections::VecDeque;
+use std::num::NonZeroU8;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
@@ -14,10 +15,13 @@ use crate::dice::Dice;
 use crate::limits::DTMF_DIGITS_MAX;
 use crate::sip::RtpCodec;
 
-/// Samples of one packet: 20 ms at 8 kHz.
-pub(crate) const PACKET_SAMPLES: u32 = 160;
+/// Samples of one frame: 20 ms at 8 kHz.
+pub(crate) const FRAME_SAMPLES: u32 = 160;
+/// Frames of a [`Packing::Long`] packet.
+const LONG_FRAMES: u64 = 3;
 /// Bytes of the largest packet that is sent.
-pub(crate) const PACKET_BYTES_MAX: usize = RTP_HEADER_BYTES + PACKET_SAMPLES as usize;
+pub(crate) const PACKET_BYTES_MAX: usize =
+    RTP_HEADER_BYTES + LONG_FRAMES as usize * FRAME_SAMPLES as usize;
 /// Packets of a digit before its end: 100 ms, above the 40 ms that every receiver must take.
 const DIGIT_PACKETS: u16 = 5;
 /// The last packet of an event is sent three times (RFC 4733 2.5.1.4).
@@ -37,6 +41,41 @@ pub enum SentAudio {
     Silence,
     /// [`super::noise`] from its beginning. It never repeats, so a recording shows what is missing.
     Noise { seed: u16 },
+}
+
+/// How audio is put into packets. Fewer packets let one machine play more calls.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Packing {
+    /// Each packet has 20 ms.
+    #[default]
+    Usual,
+    /// Each packet has 60 ms.
+    Long,
+    /// Only one of so many usual packets is sent. That still shows who hears whom.
+    OneOf(NonZeroU8),
+}
+
+impl Packing {
+    /// The time from one packet to the next.
+    #[must_use]
+    pub const fn apart_ms(self) -> u64 {
+        self.frames_apart() * 20
+    }
+
+    pub(crate) const fn frames_apart(self) -> u64 {
+        match self {
+            Self::Usual | Self::Long => self.frames(),
+            Self::OneOf(packets) => packets.get() as u64,
+        }
+    }
+
+    /// The frames of one packet.
+    pub(crate) const fn frames(self) -> u64 {
+        match self {
+            Self::Usual | Self::OneOf(_) => 1,
+            Self::Long => LONG_FRAMES,
+        }
+    }
 }
 
 /// Whether audio is sent.
@@ -157,17 +196,18 @@ impl RtpSender {
     }
 
     /// Time went by without packets (the process slept): timestamps follow the clock.
-    pub(crate) fn skip_packets(&mut self, packets: u64) {
-        self.timestamp = self.timestamp.wrapping_add(PACKET_SAMPLES.wrapping_mul(packets as u32));
+    pub(crate) fn skip_frames(&mut self, frames: u64) {
+        self.timestamp = self.timestamp.wrapping_add(FRAME_SAMPLES.wrapping_mul(frames as u32));
     }
 
-    /// Writes the packet of the next 20 ms; `None` when nothing is to be sent.
+    /// Writes the packet of the next frames; `None` when nothing is to be sent.
     pub(crate) fn next_packet<'b>(
         &mut self,
+        frames: u64,
         buffer: &'b mut [u8; PACKET_BYTES_MAX],
     ) -> Option<&'b [u8]> {
         let timestamp = self.timestamp;
-        self.timestamp = timestamp.wrapping_add(PACKET_SAMPLES);
+        self.skip_frames(frames);
         if self.talking == Talking::Off {
             return None;
         }
@@ -181,8 +221,9 @@ impl RtpSender {
                 let marker = std::mem::take(&mut self.marker);
                 let header = self.header(self.format.payload_type, marker, timestamp);
                 buffer[..RTP_HEADER_BYTES].copy_from_slice(&header.to_bytes());
-                self.fill_audio(&mut buffer[RTP_HEADER_BYTES..]);
-                PACKET_BYTES_MAX
+                let length = RTP_HEADER_BYTES + frames as usize * FRAME_SAMPLES as usize;
+                self.fill_audio(&mut buffer[RTP_HEADER_BYTES..length]);
+                length
             }
         };
         self.sequence = self.sequence.wrapping_add(1);
@@ -217,7 +258,7 @@ impl RtpSender {
             code: digit.code,
             end: digit.ends > 0,
             volume_db: 10,
-            duration_samples: digit.packets * PACKET_SAMPLES as u16,
+            duration_samples: digit.packets * FRAME_SAMPLES as u16,
         };
         let (start, is_over) = (digit.timestamp, digit.ends == DIGIT_END_PACKETS);
         if is_over {
@@ -239,7 +280,7 @@ impl RtpSender {
                 for (code, sample) in payload.iter_mut().zip(tone::noise(seed, self.noise_at)) {
                     *code = g711::encode(self.format.codec, sample);
                 }
-                self.noise_at = self.noise_at.wrapping_add(PACKET_SAMPLES);
+                self.noise_at = self.noise_at.wrapping_add(payload.len() as u32);
             }
         }
     }
@@ -275,8 +316,18 @@ mod tests {
 
     fn packet(sender: &mut RtpSender) -> Option<(RtpHeader, Vec<u8>)> {
         let mut buffer = [0; PACKET_BYTES_MAX];
-        let bytes = sender.next_packet(&mut buffer)?;
+        let bytes = sender.next_packet(1, &mut buffer)?;
         RtpHeader::parse(bytes).map(|(header, payload)| (header, payload.to_vec()))
+    }
+
+    // Goal: long packets leave no audio out.
+    #[test]
+    fn long_packets_follow_each_other() {
+        let (mut sender, mut buffer) = (sender(SentAudio::Tagged), [0; PACKET_BYTES_MAX]);
+        let began = sender.timestamp();
+        let sent = sender.next_packet(Packing::Long.frames(), &mut buffer).expect("sends");
+        assert_eq!(sent.len(), RTP_HEADER_BYTES + 480);
+        assert_eq!(sender.timestamp().wrapping_sub(began), 480);
     }
 
     // Goal: a renegotiation changes neither SSRC nor sequence nor timestamp line; a pause advances
@@ -299,7 +350,7 @@ mod tests {
         sender.set(FORMAT, Talking::Off);
         assert_eq!(packet(&mut sender), None);
         sender.set(FORMAT, Talking::On);
-        sender.skip_packets(2);
+        sender.skip_frames(2);
         let (third, _) = packet(&mut sender).expect("sends");
         assert_eq!(third.sequence, first.sequence.wrapping_add(2));
         assert_eq!(third.timestamp, first.timestamp.wrapping_add(160 * 5));

@@ -138,8 +138,8 @@ impl Stream {
         self.receiver.take_wav()
     }
 
-    pub(crate) fn skip_packets(&mut self, packets: u64) {
-        self.sender.skip_packets(packets);
+    pub(crate) fn skip_frames(&mut self, frames: u64) {
+        self.sender.skip_frames(frames);
     }
 
     /// What this side offered must be understood before the answer comes (RFC 3264 5.1).
@@ -259,9 +259,9 @@ impl Stream {
     }
 
     /// 20 ms went by: sends a packet, and RTCP when it is due.
-    pub(crate) fn tick(&mut self, now: RunTime, id: StreamId, io: &mut dyn Io) {
+    pub(crate) fn tick(&mut self, now: RunTime, id: StreamId, frames: u64, io: &mut dyn Io) {
         let mut buffer = [0; PACKET_BYTES_MAX];
-        let packet = self.sender.next_packet(&mut buffer);
+        let packet = self.sender.next_packet(frames, &mut buffer);
         let Some((rtp, rtcp)) = self.remote else { return };
         if let Some(bytes) = packet
             && is_reachable(rtp)

@@ -20,7 +20,6 @@ mod within;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
-use std::num::NonZeroU8;
 use std::sync::Arc;
 
 use sha2::{Digest as _, Sha256};
@@ -122,7 +121,7 @@ pub(crate) struct CoreOptions {
     pub(crate) known_sounds: Vec<KnownSound>,
     pub(crate) prompts: Vec<KnownPrompt>,
     pub(crate) voices_hz: Vec<u16>,
-    pub(crate) one_packet_of: NonZeroU8,
+    pub(crate) packing: crate::Packing,
     pub(crate) hosts: BTreeMap<String, IpAddr>,
     pub(crate) seed: u64,
     pub(crate) ntp_start: u64,
@@ -178,7 +177,7 @@ impl Core {
                 options.known_sounds,
                 options.voices_hz,
                 options.prompts,
-                options.one_packet_of,
+                options.packing,
             ),
             endpoints: BTreeMap::new(),
             phones: BTreeMap::new(),

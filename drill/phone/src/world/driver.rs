@@ -146,7 +146,7 @@ async fn run(
         known_sounds: options.known_sounds,
         prompts: options.prompts,
         voices_hz: options.voices_hz,
-        one_packet_of: options.one_packet_of,
+        packing: options.packing,
         hosts: options.hosts,
         seed,
         ntp_start: ntp_of(SystemTime::now(), started.elapsed()),

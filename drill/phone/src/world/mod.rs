@@ -9,7 +9,6 @@ mod phone;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
-use std::num::NonZeroU8;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,7 +24,7 @@ use crate::io::Transport;
 use crate::limits::{
     EVENT_QUEUE_MAX, KNOWN_SOUND_TONES_MAX, KNOWN_SOUNDS_MAX, SIP_COPIES_MAX, VOICES_MAX,
 };
-use crate::media::{KnownPrompt, KnownSound, VOICE_STEP_HZ};
+use crate::media::{KnownPrompt, KnownSound, Packing, VOICE_STEP_HZ};
 use crate::report::{CallReport, EndCause};
 use crate::time::RunTime;
 use crate::transaction::SipTimers;
@@ -50,9 +49,8 @@ pub struct WorldOptions {
     pub prompts: Vec<KnownPrompt>,
     /// Tones that [`Call::mixes_since`] looks for: multiples of [`VOICE_STEP_HZ`].
     pub voices_hz: Vec<u16>,
-    /// Streams send one of so many packets. With 50, one machine plays thousands of calls, and still hears a
-    /// silence of seconds.
-    pub one_packet_of: NonZeroU8,
+    /// How audio is put into packets.
+    pub packing: Packing,
     /// Addresses of host names in Contact and Record-Route; the phone asks no DNS.
     pub hosts: BTreeMap<String, IpAddr>,
     /// Decides tags, branches, SSRCs; a random one when not given. Two worlds with one seed would
@@ -74,7 +72,7 @@ impl Default for WorldOptions {
             known_sounds: Vec::new(),
             prompts: Vec::new(),
             voices_hz: Vec::new(),
-            one_packet_of: NonZeroU8::MIN,
+            packing: Packing::default(),
             hosts: BTreeMap::new(),
             seed: None,
             started: None,

@@ -111,7 +111,7 @@ impl Bench {
             known_sounds: Vec::new(),
             prompts: Vec::new(),
             voices_hz: Vec::new(),
-            one_packet_of: std::num::NonZeroU8::MIN,
+            packing: crate::Packing::default(),
             hosts: BTreeMap::from([("node.example".to_owned(), address(NODE_B).ip())]),
             seed: 7,
             ntp_start: 0,
