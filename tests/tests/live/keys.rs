@@ -82,8 +82,22 @@ async fn certificates_change_under_calls() {
     center.end_clean().await;
 }
 
+/// What `restore` says of a backup before it asks. Nobody answers, so nothing is changed.
+fn said_before_a_restore(lab: &Lab, taken: &str) -> String {
+    let taken: Value = serde_json::from_str(taken).unwrap();
+    let folder = &lab.cluster.places()[0].dir;
+    let mut settings: toml::Table =
+        fs::read_to_string(folder.join("node.toml")).unwrap().parse().unwrap();
+    settings["node"]["data_dir"] = "unused".into();
+    let file = folder.join("restore.toml");
+    fs::write(&file, settings.to_string()).unwrap();
+    let from = taken["directory"].as_str().unwrap();
+    try_in_folder(lab, &format!("cluster restore --from {from} --config {}", file.display()))
+        .unwrap_err()
+}
+
 // Goal: the cluster key is replaced while people talk and wait, and passwords from before work without the former key.
-// Nothing is sealed anew while a node uses another key.
+// Nothing is sealed anew while a node uses another key, and the restore of an older backup asks for the former key.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_cluster_key_changes_under_calls() {
     let mut center = Center::start(2, AnswerPolicy::answer_after(100), Shift::Ready).await;
@@ -102,6 +116,7 @@ async fn the_cluster_key_changes_under_calls() {
         let unused = SocketAddr::new(center.lab.cluster.address(0), 9).to_string();
         in_folder(&center.lab, &words.replace("UNUSED", &unused));
     }
+    let backup = in_folder(&center.lab, "cluster backup before --output json");
     in_folder(&center.lab, "cluster key add");
     restart_in_turn(&mut center).await;
     in_folder(&center.lab, "cluster key switch");
@@ -118,6 +133,8 @@ async fn the_cluster_key_changes_under_calls() {
     restart_in_turn(&mut center).await;
 
     assert_eq!(reseal(&center.lab), json!({ "resealed": 0, "unchanged": 8, "unreadable": 0 }));
+    let said = said_before_a_restore(&center.lab, &backup);
+    assert!(said.contains("8 of 8 passwords") && said.contains("cluster.former.key"), "{said}");
     center.callers[0].hang_up().await.unwrap();
     center.recorder.left(&center.callers[0]);
     center.until_talking(3).await;
