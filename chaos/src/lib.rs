@@ -34,6 +34,7 @@ pub mod scenario;
 pub mod scene;
 pub mod soak;
 pub mod targets;
+pub mod tls;
 
 pub use tandem_drill::record;
 use tandem_rpc as rpc;

@@ -406,7 +406,10 @@ impl LocalCluster {
     }
 
     /// Runs the command line as the operator, at the first node, and returns what it prints.
-    pub(crate) fn tandem(&self, words: &[&str]) -> Result<String> {
+    ///
+    /// # Errors
+    /// When the command fails.
+    pub fn tandem(&self, words: &[&str]) -> Result<String> {
         let output = Command::new(self.plan.programs.join(PROGRAM))
             .args(words)
             .args(["--node", &SocketAddr::new(self.address(0), API_PORT).to_string(), "--certs"])

@@ -219,6 +219,18 @@ impl Wan {
         Ok(done)
     }
 
+    /// The bytes that the cities' hosts have sent to each other up to now.
+    pub(crate) fn bytes_between_hosts(&self) -> Result<u64> {
+        let mut bytes = 0;
+        for from in &self.cities {
+            for to in self.cities.iter().filter(|to| *to != from) {
+                let pairs = self.lab.router().counters(&host(from), &host(to))?;
+                bytes += pairs.iter().map(|pair| pair.counters.delivered_bytes).sum::<u64>();
+            }
+        }
+        Ok(bytes)
+    }
+
     fn set(&self, from: &Party, to: &Party, state: LinkState) -> Result<()> {
         let change = |now: &LinkSettings| Ok(LinkSettings { state, ..now.clone() });
         Ok(self.lab.router().update(from, to, change)?)

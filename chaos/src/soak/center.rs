@@ -13,6 +13,7 @@ use crate::{
     center::PASSWORD,
     cluster::LocalCluster,
     scenario::wan::{HOST, NET, PEOPLE},
+    tls,
 };
 
 /// The cities lie on a line, and this is each one's round trip from the first in milliseconds.
@@ -22,7 +23,6 @@ pub(super) const AGENTS_OF_TENANT: u64 = 50;
 pub(super) const QUEUES_OF_TENANT: u64 = 10;
 /// With 100 tenants and calls of five minutes, that is 13 calls a second.
 pub(super) const CALLS_OF_TENANT: u64 = 39;
-pub(super) const TLS_PORT: u16 = 5061;
 /// Where the carrier takes the agents' calls.
 pub(super) const OUTSIDE_PORT: u16 = 5070;
 /// Whom the agents call.
@@ -93,18 +93,11 @@ pub(super) const fn calls_out(tenant: u64, agent: u64) -> bool {
 
 /// Sets the nodes up for a center that may have to do without two of its sites.
 pub(super) fn size_nodes(cluster: &LocalCluster) -> Result<()> {
-    let file = |name: &str| {
-        toml::Value::String(cluster.plan().dir.join("certs").join(name).display().to_string())
-    };
-    let (cert, key) = (file("web.pem"), file("web.key"));
+    tls::listen(cluster)?;
     for city in 0..CITIES.len() {
-        let port = SocketAddr::new(host_of(city), TLS_PORT);
-        cluster.put_settings(
-            city,
-            "sip",
-            &format!("tls = [\"{port}\"]\ncert = {cert}\nkey = {key}"),
-        )?;
-        let relay = "media_ports = \"10000-29999\"\nsessions_max = 8000\nlink_flows_max = 8000";
+        // Most calls send only a packet in seconds, and filling their silence would undo that saving.
+        let relay = "media_ports = \"10000-29999\"\nsessions_max = 8000\nlink_flows_max = 8000\n\
+                     fill_silence_after_ms = 600000";
         cluster.put_settings(city, "relay", relay)?;
         cluster.put_settings(city, "backup", "every_hours = 0.1\nkeep = 2")?;
     }

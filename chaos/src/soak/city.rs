@@ -14,13 +14,9 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use rustls::{
-    ClientConfig, RootCertStore, ServerConfig,
-    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
-};
 use tandem_phone::{
     AfterAnswer, AnswerPolicy, CallPlan, CallReport, Caller, CallerConfig, Encryption, HangUp,
-    KeepAlive, Patience, Phone, PhoneConfig, PhoneError, RunTime, SenderTag, Server, Tls,
+    KeepAlive, Packing, Patience, Phone, PhoneConfig, PhoneError, RunTime, SenderTag, Server,
     Transport, World, WorldOptions,
 };
 use tandem_seed::Dice;
@@ -31,10 +27,7 @@ use super::{
     legs::{Leg, Party},
     options::Options,
 };
-use crate::{
-    center::PASSWORD,
-    cluster::{SIP_PORT, crypto},
-};
+use crate::{center::PASSWORD, cluster::SIP_PORT, tls};
 
 const REGISTERS_WITHIN_MS: u64 = 120_000;
 /// The calls that stand when the last caller has arrived end within this time.
@@ -43,9 +36,8 @@ const LAST_CALLS_MS: u64 = 20_000;
 const LEGS_END_WITHIN_MS: u64 = 90_000;
 /// One of so many agents transfers every caller.
 const TRANSFERRING_EVERY: u64 = 25;
-const PACKET_MS: u64 = 20;
-/// One packet a second.
-const THIN: NonZeroU8 = NonZeroU8::new(50).expect("not zero");
+/// One packet in three seconds.
+const THIN: Packing = Packing::OneOf(NonZeroU8::new(150).expect("not zero"));
 
 /// Phones that send alike, and their carrier.
 struct Crowd {
@@ -68,7 +60,7 @@ pub(super) async fn play(options: &Options, index: usize, certs: &Path) -> Resul
     let city = Arc::new(City {
         index,
         options: options.clone(),
-        whole: Crowd::start(index, NonZeroU8::MIN, certs, started).await?,
+        whole: Crowd::start(index, Packing::Long, certs, started).await?,
         thin: Crowd::start(index, THIN, certs, started).await?,
         parties: Mutex::default(),
     });
@@ -116,21 +108,16 @@ pub(super) async fn play(options: &Options, index: usize, certs: &Path) -> Resul
 }
 
 impl Crowd {
-    async fn start(
-        city: usize,
-        one_packet_of: NonZeroU8,
-        certs: &Path,
-        started: Instant,
-    ) -> Result<Self> {
-        let packet_ms = PACKET_MS * u64::from(one_packet_of.get());
-        let is_thin = one_packet_of == THIN;
+    async fn start(city: usize, packing: Packing, certs: &Path, started: Instant) -> Result<Self> {
+        let packet_ms = packing.apart_ms();
+        let is_thin = packing == THIN;
         let world = World::start(WorldOptions {
-            one_packet_of,
+            packing,
             gap_ms_min: packet_ms + 500,
             rtcp_interval_ms: if is_thin { 60_000 } else { 5_000 },
             media_ports: if is_thin { 10_000..=19_999 } else { 20_000..=29_999 },
             started: Some(started),
-            tls: Some(tls(certs)?),
+            tls: Some(tls::of_phones(certs, CITIES[0].0)?),
             ..WorldOptions::default()
         })
         .await?;
@@ -144,26 +131,6 @@ impl Crowd {
         };
         Ok(Self { trunk: world.caller(trunk).await?, world, packet_ms })
     }
-}
-
-/// A node that takes a call over connects to its phone, so the phones show a certificate that all nodes know.
-fn tls(certs: &Path) -> Result<Tls> {
-    let crypto = crypto();
-    let mut roots = RootCertStore::empty();
-    roots.add(CertificateDer::from_pem_file(certs.join("ca.pem"))?)?;
-    let client = ClientConfig::builder_with_provider(Arc::clone(&crypto))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    let own = certs.join(format!("{}-1", CITIES[0].0));
-    let server = ServerConfig::builder_with_provider(crypto)
-        .with_safe_default_protocol_versions()?
-        .with_no_client_auth()
-        .with_single_cert(
-            vec![CertificateDer::from_pem_file(own.with_extension("pem"))?],
-            PrivateKeyDer::from_pem_file(own.with_extension("key"))?,
-        )?;
-    Ok(Tls { client: client.into(), server: server.into() })
 }
 
 impl City {
@@ -183,7 +150,10 @@ impl City {
         let mut parties = self.parties.lock().unwrap_or_else(PoisonError::into_inner);
         for report in reports {
             let party = parties.remove(&report.sender_tag).unwrap_or(Party::Called);
-            println!("{}", serde_json::to_string(&Leg::of(report, party, zero, crowd.packet_ms))?);
+            println!(
+                "{}",
+                serde_json::to_string(&Leg::of(report, party, self.index, zero, crowd.packet_ms))?
+            );
         }
         Ok(())
     }
@@ -198,7 +168,7 @@ impl City {
                 let name = format!("{}+{}", center::tenant_name(tenant), center::agent_name(agent));
                 let address =
                     SocketAddr::new(center::phones_of(self.index), ports.next().context("a port")?);
-                let nodes = center::nodes(self.index, tenant + agent, center::TLS_PORT);
+                let nodes = center::nodes(self.index, tenant + agent, tls::PORT);
                 let mut config = PhoneConfig {
                     transport: Transport::Tls,
                     keep_alive: KeepAlive::Crlf { every_ms: 30_000 },
@@ -206,7 +176,7 @@ impl City {
                     domain: Some("tandem".to_owned()),
                     ..PhoneConfig::new(&name, &name, address)
                         .registering(PASSWORD, nodes.map(Server::tls).collect())
-                        .with_policy(AnswerPolicy::answer_after(2_000))
+                        .with_policy(AnswerPolicy::answer_after(1_000))
                 };
                 config.audio.encryption = Encryption::Always;
                 phones.push((tenant, agent, self.crowd(tenant).world.phone(config).await?));
@@ -293,7 +263,12 @@ impl City {
                 .hanging_up(HangUp::AfterAgentHeard { ms });
             let call = phone.call(plan).await?;
             self.note(call.sender_tag(), Party::AgentCallingOut);
-            call.wait_ended(ms + LAST_CALLS_MS + LEGS_END_WITHIN_MS).await?;
+            match call.wait_ended(ms + LAST_CALLS_MS + LEGS_END_WITHIN_MS).await {
+                Ok(_) => {}
+                // The judge names a leg that never ends, and the other agents go on.
+                Err(PhoneError::Deadline { .. }) => return Ok(()),
+                Err(error) => return Err(error.into()),
+            }
         }
     }
 

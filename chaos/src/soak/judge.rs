@@ -147,6 +147,7 @@ mod tests {
     fn conversation() -> Vec<Leg> {
         let leg = |party, own, other| Leg {
             party,
+            city: 0,
             tag: SenderTag(own),
             began_ms: 0,
             ended_ms: 100_000,

@@ -29,6 +29,7 @@ pub(super) struct Voice {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Leg {
     pub(super) party: Party,
+    pub(super) city: usize,
     pub(super) tag: SenderTag,
     pub(super) began_ms: u64,
     /// When this side hung up, or else when the call ended.
@@ -40,7 +41,13 @@ pub(super) struct Leg {
 
 impl Leg {
     /// `zero` is the moment of the first call. The time between two packets, `packet_ms`, is no part of a pause.
-    pub(super) fn of(report: &CallReport, party: Party, zero: RunTime, packet_ms: u64) -> Self {
+    pub(super) fn of(
+        report: &CallReport,
+        party: Party,
+        city: usize,
+        zero: RunTime,
+        packet_ms: u64,
+    ) -> Self {
         let voice = |sender: &tandem_phone::SenderReport| Voice {
             tag: sender.tag,
             first_ms: sender.first_us.ms_since(zero),
@@ -54,6 +61,7 @@ impl Leg {
         let ended = report.let_go_us.or(report.ended_us).unwrap_or(report.started_us);
         Self {
             party,
+            city,
             tag: report.sender_tag,
             began_ms: report.started_us.ms_since(zero),
             ended_ms: ended.ms_since(zero),

@@ -12,6 +12,7 @@ mod kept;
 mod legs;
 mod options;
 mod report;
+mod sizing;
 mod watch;
 
 use std::{
@@ -50,6 +51,8 @@ use crate::{
 /// A run has at least so many samples.
 const SAMPLES: u64 = 180;
 const SAMPLE_EVERY_MS_MAX: u64 = 10_000;
+/// Waking for each packet would take much of the processor time that the cluster needs.
+const ROUTER_REST_US: u64 = 3_000;
 
 /// Runs a soak, and ends with its exit code.
 #[must_use]
@@ -83,6 +86,7 @@ fn start(options: &Options) -> Result<Outcome> {
     let (mut plan, wan) =
         wan::build_between(&folder.run(), &programs, cities, center::round_trip_us)?;
     plan.trunks.clear();
+    wan.rest_between_rounds(ROUTER_REST_US);
     let runtime = tokio::runtime::Runtime::new()?;
     let seen = runtime.block_on(run(options, LocalCluster::prepare(plan.with_web())?, &wan))?;
     runtime.shutdown_timeout(Duration::from_secs(1));
@@ -93,6 +97,7 @@ fn start(options: &Options) -> Result<Outcome> {
     write(&folder.file("report.md"), &format!("{text}\n![The soak over time](report.svg)\n"))?;
     write(&folder.file("report.svg"), &seen.picture())?;
     write(&folder.file("problems.txt"), &seen.problems.join("\n"))?;
+    write(&folder.file("samples.json"), &serde_json::to_string(&seen.samples)?)?;
     write(&folder.file("legs.json"), &serde_json::to_string(&seen.legs)?)?;
     println!("{text}\nreport  {}", folder.file("report.md").display());
     Ok(if seen.problems.is_empty() { Outcome::Held } else { Outcome::Violated })
@@ -130,7 +135,7 @@ async fn run<'a>(options: &'a Options, mut cluster: LocalCluster, wan: &Wan) -> 
     while !people.cities.is_empty() {
         let now_ms = millis(began.elapsed());
         if now_ms >= sample_ms {
-            watch.sample(now_ms, &cluster, &people.pids)?;
+            watch.sample(now_ms, &cluster, wan, &people.pids)?;
             sample_ms = now_ms + SAMPLE_EVERY_MS_MAX.min(options.length_ms() / SAMPLES).max(2_000);
         }
         if let Some(fault) = faults[mended..done].first().filter(|it| now_ms >= it.mended_ms) {

@@ -1,16 +1,17 @@
 //! A soak's result, as Markdown and as a picture.
 
-use std::fmt::Write;
+use std::{collections::BTreeMap, fmt::Write, ops::Range};
 
 use anyhow::Result;
 use tandem_plot::{Axis, Chart, Legend, Point, picture};
 
 use super::{
-    center::AGENTS_OF_TENANT,
+    center::{AGENTS_OF_TENANT, CITIES},
     faults::Fault,
     judge::Counts,
     legs::{Leg, Party},
     options::Options,
+    sizing::Load,
     watch::{Sample, Use},
 };
 use crate::limits::PROBLEMS_REPORTED_MAX;
@@ -52,9 +53,16 @@ impl Seen<'_> {
         self.legs.iter().filter(|leg| matches!(leg.party, Party::Caller { .. }))
     }
 
-    /// For each caller who heard a pause that began in this time, the longest one in seconds.
+    /// The callers who carry all their audio. The others know a time only to within seconds.
+    fn timed_callers(&self) -> impl Iterator<Item = &Leg> {
+        self.legs.iter().filter(|leg| {
+            matches!(leg.party, Party::Caller { tenant, .. } if self.options.is_recorded(tenant))
+        })
+    }
+
+    /// For each of them who heard a pause that began in this time, the longest one in seconds.
     fn pauses_s(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = f64> {
-        self.callers().filter_map(move |leg| {
+        self.timed_callers().filter_map(move |leg| {
             let pauses = leg.voices.iter().flat_map(|voice| &voice.pauses_ms);
             let within = pauses.filter(|(at_ms, _)| (from_ms..to_ms).contains(at_ms));
             within.map(|(_, length_ms)| *length_ms).max().map(|ms| ms as f64 / 1e3)
@@ -63,12 +71,13 @@ impl Seen<'_> {
 
     /// From the call to the agent's voice, for the callers of this time.
     fn waits_s(&self, from_ms: u64, to_ms: u64) -> impl Iterator<Item = f64> {
-        let callers = self.callers().filter(move |leg| (from_ms..to_ms).contains(&leg.began_ms));
+        let callers =
+            self.timed_callers().filter(move |leg| (from_ms..to_ms).contains(&leg.began_ms));
         callers.filter_map(|leg| Some((leg.voices.first()?.first_ms - leg.began_ms) as f64 / 1e3))
     }
 
     /// The median of something over some quarters of the run.
-    fn median(&self, quarters: std::ops::Range<u64>, of: impl Fn(&Sample) -> f64) -> f64 {
+    fn median(&self, quarters: Range<u64>, of: impl Fn(&Sample) -> f64) -> f64 {
         let quarter_ms = self.options.length_ms() / 4;
         let samples = self.samples.iter().filter(|it| quarters.contains(&(it.at_ms / quarter_ms)));
         percentile(samples.map(of), 50)
@@ -97,7 +106,7 @@ impl Seen<'_> {
         ] {
             writeln!(text, "|{what}|{count}|")?;
         }
-        text += "\n|fault|at|what|callers who heard a pause|median|longest|\n|--:|--:|---|--:|--:|--:|\n";
+        text += "\n|fault|at|what|recorded callers who heard a pause|median|longest|\n|--:|--:|---|--:|--:|--:|\n";
         for (index, fault) in self.faults.iter().enumerate() {
             // A pause begins with the last packet before it.
             let pauses =
@@ -125,6 +134,7 @@ impl Seen<'_> {
                 self.median(2..4, |it| of(it).cores)
             )?;
         }
+        text += &self.beside_the_sizing_page()?;
         if !self.problems.is_empty() {
             text += "\n";
         }
@@ -132,6 +142,68 @@ impl Seen<'_> {
             .iter()
             .take(PROBLEMS_REPORTED_MAX)
             .try_for_each(|it| writeln!(text, "- {it}"))?;
+        Ok(text)
+    }
+
+    /// The last third of the time before the first fault.
+    fn calm_ms(&self) -> Range<u64> {
+        let to_ms = self.faults.first().map_or(self.options.length_ms(), |fault| fault.at_ms);
+        to_ms * 2 / 3..to_ms
+    }
+
+    /// The mean load of that time, and all that was recorded.
+    fn load(&self) -> Load {
+        let Range { start: from_ms, end: to_ms } = self.calm_ms();
+        let calm_ms = (to_ms - from_ms) as f64;
+        // For how much of that time a leg stood.
+        let share = |leg: &Leg| {
+            leg.ended_ms.min(to_ms).saturating_sub(leg.began_ms.max(from_ms)) as f64 / calm_ms
+        };
+        let cities: BTreeMap<_, _> = self.legs.iter().map(|leg| (leg.tag, leg.city)).collect();
+        let crosses = |leg: &&Leg| {
+            leg.voices.last().is_some_and(|voice| cities.get(&voice.tag) != Some(&leg.city))
+        };
+        let arrived = self.callers().filter(|leg| self.calm_ms().contains(&leg.began_ms)).count();
+        Load {
+            sites: CITIES.len() as f64,
+            agents: (self.options.tenants * AGENTS_OF_TENANT) as f64,
+            calls_per_s: arrived as f64 * 1e3 / calm_ms,
+            conversations: self.timed_callers().map(share).sum(),
+            recorded_at_once: self.timed_callers().map(share).sum(),
+            crossing: self.timed_callers().filter(crosses).map(share).sum(),
+            recorded_hours: self.timed_callers().map(Leg::talked_ms).sum::<u64>() as f64 / 3.6e6,
+        }
+    }
+
+    fn beside_the_sizing_page(&self) -> Result<String> {
+        let load = self.load();
+        let need = load.need()?;
+        let mut text = format!(
+            "\nBefore the first fault, {:.1} calls came in a second. {:.0} calls at once were recorded, and {:.0} of those \
+             crossed sites.\n\n|all sites together|by the sizing page|measured|\n|---|--:|--:|\n",
+            load.calls_per_s, load.recorded_at_once, load.crossing
+        );
+        let calm = |of: fn(&Sample) -> f64| {
+            percentile(
+                self.samples.iter().filter(|it| self.calm_ms().contains(&it.at_ms)).map(of),
+                50,
+            )
+        };
+        let stored_mb = self.samples.last().map_or(0.0, |last| last.recordings_mb);
+        for (what, expected, measured, decimals) in [
+            ("processors of the nodes", need.node_cores, calm(|it| it.nodes.cores), 2),
+            ("processors of the relays", need.relay_cores, calm(|it| it.relays.cores), 2),
+            (
+                "MB of the nodes' memory",
+                need.node_memory_mb,
+                self.median(3..4, |it| it.nodes.memory_mb),
+                0,
+            ),
+            ("MB of recordings", need.recordings_mb, stored_mb, 0),
+            ("Mbit/s between sites", need.between_mbit_per_s, calm(|it| it.between_mbit_per_s), 1),
+        ] {
+            writeln!(text, "|{what}|{expected:.decimals$}|{measured:.decimals$}|")?;
+        }
         Ok(text)
     }
 
@@ -181,6 +253,7 @@ impl Seen<'_> {
                     ("relays", sampled(|it| it.relays.memory_mb)),
                 ],
             ),
+            self.chart("Mbit/s between the sites", &[("all", sampled(|it| it.between_mbit_per_s))]),
             self.chart(
                 "MB on disk",
                 &[

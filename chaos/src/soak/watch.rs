@@ -13,21 +13,25 @@ use std::{
 
 use anyhow::Result;
 use http_body_util::BodyExt;
+use serde::Serialize;
 use serde_json::json;
 
-use crate::cluster::{LocalCluster, Process, Web};
+use crate::{
+    cluster::{LocalCluster, Process, Web},
+    scenario::wan::Wan,
+};
 
 /// The unit of processor time in `/proc`.
 const TICKS_PER_S: f64 = 100.0;
 
 /// What all processes of one kind use together.
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(super) struct Use {
     pub(super) cores: f64,
     pub(super) memory_mb: f64,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(super) struct Sample {
     pub(super) at_ms: u64,
     pub(super) nodes: Use,
@@ -37,6 +41,8 @@ pub(super) struct Sample {
     /// At all sites, without recordings and backups.
     pub(super) data_mb: f64,
     pub(super) recordings_mb: f64,
+    /// What all hosts send to each other.
+    pub(super) between_mbit_per_s: f64,
 }
 
 #[derive(Debug, Default)]
@@ -44,6 +50,8 @@ pub(super) struct Watch {
     pub(super) samples: Vec<Sample>,
     /// The processor time of each process at the last sample.
     ticks: BTreeMap<i32, u64>,
+    /// What the hosts had sent to each other by then.
+    between_bytes: u64,
 }
 
 impl Watch {
@@ -51,6 +59,7 @@ impl Watch {
         &mut self,
         at_ms: u64,
         cluster: &LocalCluster,
+        wan: &Wan,
         laboratory: &[i32],
     ) -> Result<()> {
         let since_ms = at_ms - self.samples.last().map_or(0, |last| last.at_ms);
@@ -69,6 +78,11 @@ impl Watch {
             let recordings_mb = megabytes(&data.join("recordings"))?;
             sample.recordings_mb += recordings_mb;
             sample.data_mb += (megabytes(&data)? - recordings_mb).max(0.0);
+        }
+        let before = std::mem::replace(&mut self.between_bytes, wan.bytes_between_hosts()?);
+        if since_ms > 0 {
+            sample.between_mbit_per_s =
+                (self.between_bytes - before) as f64 * 8e-3 / since_ms as f64;
         }
         self.samples.push(sample);
         Ok(())
