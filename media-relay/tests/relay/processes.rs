@@ -83,14 +83,21 @@ async fn audio_goes_first() {
     let lab = Lab::new();
     let relay = RelayProcess::start(&lab, &lab.settings("first")).await;
     let mut priorities = Vec::new();
-    for task in std::fs::read_dir(format!("/proc/{}/task", relay.child.id())).expect("it runs") {
-        let task = task.expect("a thread");
-        let name = std::fs::read_to_string(task.path().join("comm")).expect("a name");
-        if ["links", "media-0"].contains(&name.trim()) {
-            let id = task.file_name().to_string_lossy().parse().expect("a thread's id");
-            priorities.push(getpriority_process(Pid::from_raw(id)).expect("its priority"));
+    // A thread gets its name only when it first runs.
+    until_now("both threads have their names", || {
+        priorities.clear();
+        for task in std::fs::read_dir(format!("/proc/{}/task", relay.child.id())).expect("it runs")
+        {
+            let task = task.expect("a thread");
+            let name = std::fs::read_to_string(task.path().join("comm")).expect("a name");
+            if ["links", "media-0"].contains(&name.trim()) {
+                let id = task.file_name().to_string_lossy().parse().expect("a thread's id");
+                priorities.push(getpriority_process(Pid::from_raw(id)).expect("its priority"));
+            }
         }
-    }
+        priorities.len() == 2
+    })
+    .await;
     assert_eq!(priorities, [expected; 2]);
 }
 

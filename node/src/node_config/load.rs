@@ -357,7 +357,7 @@ key = "web.key"
             ("lease_ms =", "leese_ms =", ["line 20", "[cluster]", "nearest is \"lease_ms\""]),
             ("[api]", "[apy]", ["line 26", "apy", "nearest is \"api\""]),
             ("calls_max", "call_max", ["line 48", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 69", "[relay]", "nearest is \"workers\""]),
+            ("workers =", "wokers =", ["line 70", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {
