@@ -53,11 +53,13 @@ pub const EDGE: Parts = &[
     ("srtp", "the same with SRTP on both sides"),
     ("leg", "memory of a relayed leg, beside rtpengine"),
     ("call", "processor time of a call without audio, beside Kamailio"),
+    ("features", "what TLS, a flow and recording add to a call"),
     ("soak", "400 calls a second without audio for ten minutes, and the nodes' memory"),
     ("phones", "memory of 15,000 idle phones on TLS at one node"),
     ("dialogs", "2,000 calls without audio at once, and the memory of a dialog"),
     ("audio", "500 calls with audio at once"),
     ("recording", "300 calls at once, with and without recording"),
+    ("compacting", "how long a decision takes while recordings are made compact"),
     ("gaps", "what a lost node, disk, relay or site costs 100 recordings"),
 ];
 

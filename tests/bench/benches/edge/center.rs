@@ -16,7 +16,7 @@ use tandem_chaos::{
 use crate::Setup;
 
 pub(crate) const SITES: usize = 3;
-pub(crate) const TLS_PORT: u16 = 5_061;
+pub(crate) const TLS_PORT: u16 = tandem_chaos::tls::PORT;
 pub(crate) const NUMBER: &str = "8000";
 /// Agents are made by this many clients at once.
 const CLIENTS: usize = 32;
@@ -41,7 +41,18 @@ pub(crate) struct Center {
 impl Center {
     /// Founds the cluster. The agents are ready as soon as their phones register.
     pub(crate) async fn open(dir: &Path, setup: &Setup, agents: usize) -> Result<Self> {
-        let mut cluster = prepare(dir, setup)?;
+        Self::found(prepare(dir, setup)?, agents).await
+    }
+
+    /// The same with nodes whose certificate the laboratory's phones accept.
+    pub(crate) async fn open_for_tls(dir: &Path, setup: &Setup, agents: usize) -> Result<Self> {
+        let plan = Plan::three_sites(dir, &setup.programs, 93).with_web();
+        let cluster = LocalCluster::prepare(Plan { timing: Timing::BETWEEN_CITIES, ..plan })?;
+        tandem_chaos::tls::listen(&cluster)?;
+        Self::found(cluster, agents).await
+    }
+
+    async fn found(mut cluster: LocalCluster, agents: usize) -> Result<Self> {
         cluster.found().await?;
         center::configure(&cluster, &[QueueSetup::new("q", NUMBER, "")], &[]).await?;
         let agent = |n| AgentSetup {

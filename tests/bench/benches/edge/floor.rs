@@ -3,9 +3,13 @@
 use std::{net::SocketAddr, time::Duration};
 
 use anyhow::Result;
-use tandem_chaos::center::{PASSWORD, trunk};
+use tandem_chaos::{
+    center::{PASSWORD, trunk},
+    tls,
+};
 use tandem_phone::{
-    AnswerPolicy, Call, CallPlan, Caller, Phone, PhoneConfig, Server, World, WorldOptions,
+    AnswerPolicy, Call, CallPlan, Caller, Encryption, Phone, PhoneConfig, Server, Transport, World,
+    WorldOptions,
 };
 use tokio::time::interval;
 
@@ -20,22 +24,37 @@ const PATIENCE_MS: u64 = PATIENCE.as_millis() as u64;
 pub(crate) struct Floor {
     world: World,
     pub(crate) phones: Vec<Phone>,
-    trunks: Vec<Caller>,
+    pub(crate) trunks: Vec<Caller>,
 }
 
 impl Floor {
     pub(crate) async fn open(center: &Center) -> Result<Self> {
+        Self::open_on(center, Transport::Udp).await
+    }
+
+    /// Phones on TLS also encrypt their audio. The trunks stay on UDP.
+    pub(crate) async fn open_on(center: &Center, transport: Transport) -> Result<Self> {
+        let plan = center.cluster.plan();
+        let tls = Some(tls::of_phones(&plan.dir.join("certs"), &plan.sites[0].name)?);
         // Above the relays' ports: phones have the addresses of their sites.
         let world =
-            World::start(WorldOptions { media_ports: 30_000..=59_999, ..<_>::default() }).await?;
+            World::start(WorldOptions { media_ports: 30_000..=59_999, tls, ..<_>::default() })
+                .await?;
         let (mut phones, mut trunks) = (Vec::new(), Vec::new());
         for (port, agent) in (10_000..).zip(&center.agents) {
             let node = center.cluster.sip(agent.site);
             let phone =
                 PhoneConfig::new(&agent.name, &agent.name, SocketAddr::new(node.ip(), port));
-            let phone = PhoneConfig { domain: Some("tandem".to_owned()), ..phone }
-                .registering(PASSWORD, vec![Server::udp(node)])
+            let (server, encryption) = match transport {
+                Transport::Tls => {
+                    (Server::tls(SocketAddr::new(node.ip(), tls::PORT)), Encryption::Always)
+                }
+                _ => (Server::udp(node), phone.audio.encryption),
+            };
+            let mut phone = PhoneConfig { domain: Some("tandem".to_owned()), transport, ..phone }
+                .registering(PASSWORD, vec![server])
                 .with_policy(AnswerPolicy::answer_after(0));
+            phone.audio.encryption = encryption;
             let phone = world.phone(phone).await?;
             phone.wait_registered(PATIENCE_MS).await?;
             phones.push(phone);

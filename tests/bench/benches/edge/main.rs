@@ -7,6 +7,7 @@ mod audio;
 #[path = "../store/call.rs"]
 mod call;
 mod center;
+mod features;
 mod floor;
 mod packet;
 mod phones;
@@ -110,6 +111,9 @@ fn measure(arguments: &Arguments, percent: usize) -> Result<()> {
     if arguments.wants("call") {
         runtime.block_on(signaling::cost(&mut report, &setup)).context("call")?;
     }
+    if arguments.wants("features") {
+        runtime.block_on(features::cost(&mut report, &setup)).context("features")?;
+    }
     if arguments.wants("soak") {
         runtime.block_on(signaling::soak(&mut report, &setup)).context("soak")?;
     }
@@ -124,6 +128,9 @@ fn measure(arguments: &Arguments, percent: usize) -> Result<()> {
     }
     if arguments.wants("recording") {
         runtime.block_on(recording::cost(&mut report, &setup)).context("recording")?;
+    }
+    if arguments.wants("compacting") {
+        runtime.block_on(features::compacting(&mut report, &setup)).context("compacting")?;
     }
     if arguments.wants("gaps") {
         runtime.block_on(recording::gaps(&mut report, &setup)).context("gaps")?;

@@ -40,7 +40,7 @@ struct Judged {
     unexplained_ms: u64,
 }
 
-async fn set_record(center: &Center, value: &str) -> Result<()> {
+pub(crate) async fn set_record(center: &Center, value: &str) -> Result<()> {
     let edit = Some(api::setting_change::Edit::Set(value.to_owned()));
     let request = api::ChangeSettingsRequest {
         kind: "queue".to_owned(),
@@ -52,11 +52,11 @@ async fn set_record(center: &Center, value: &str) -> Result<()> {
     Ok(())
 }
 
-async fn until_connected(center: &Center, calls: usize) -> Result<()> {
+pub(crate) async fn until_connected(center: &Center, calls: usize) -> Result<()> {
     center.cluster.until("the calls stand", async || Ok(center.connected().await? == calls)).await
 }
 
-async fn hang_up(center: &Center, calls: &[Call]) -> Result<()> {
+pub(crate) async fn hang_up(center: &Center, calls: &[Call]) -> Result<()> {
     for call in calls {
         ensure!(call.state() == CallState::Established, "a call has not lasted");
         call.hang_up().await?;

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Calls a second, and how many times Kamailio's processor time one of them may take.
-const RATES: [(usize, f64); 2] = [(CALLS_PER_SECOND, 4.0), (200, 2.5)];
+const RATES: [(usize, f64); 2] = [(CALLS_PER_SECOND, 3.5), (200, 2.0)];
 const CALLING_S: usize = 30;
 /// Long enough for an agent to answer.
 const CALL_LENGTH: Duration = Duration::from_secs(2);
