@@ -7,7 +7,7 @@ use std::{
     hash::{BuildHasherDefault, Hasher},
 };
 
-/// See the module.
+/// A hash map for keys that the programs count up themselves.
 pub type IdMap<K, V> = HashMap<K, V, BuildHasherDefault<IdHasher>>;
 
 /// Multiplies by 2^64 over the golden ratio (Knuth, volume 3, section 6.4).
