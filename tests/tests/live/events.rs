@@ -15,7 +15,9 @@ use tandem_phone::AnswerPolicy;
 use tandem_proto::api::v1::{EventStart, Queue, WatchEventsRequest};
 
 use crate::{
+    access::operator,
     configuration::json,
+    many_agents::{AGENTS, hire},
     support::{Center, Lab, PATIENCE_MS, Shift, Spawned, programs},
 };
 
@@ -26,13 +28,14 @@ struct Consumer {
 }
 
 impl Consumer {
-    fn start(lab: &Lab, nodes: &[usize]) -> Self {
+    fn start(lab: &Lab, nodes: &[usize], options: &[&str]) -> Self {
         let dir = &lab.cluster.plan().dir;
         let (file, said) = (dir.join("events.jsonl"), dir.join("events.err"));
         let api = |index: &usize| format!("{}:{API_PORT}", lab.cluster.sip(*index).ip());
         let nodes: Vec<String> = nodes.iter().map(api).collect();
         let child = Command::new(programs().join("tandem"))
             .args(["events", "--from", "oldest", "--format", "json", "--node", &nodes.join(",")])
+            .args(options)
             .arg("--certs")
             .arg(dir.join("certs"))
             .stdin(Stdio::null())
@@ -78,7 +81,7 @@ async fn feeds_are_equal_across_the_loss_of_the_leader() {
     let mut center = Center::start(4, AnswerPolicy::answer_after(100), Shift::Ready).await;
     let leader = center.lab.cluster.leader().await.unwrap();
     let others: Vec<usize> = (0..3).filter(|site| *site != leader).collect();
-    let consumer = Consumer::start(&center.lab, &[leader, others[0], others[1]]);
+    let consumer = Consumer::start(&center.lab, &[leader, others[0], others[1]], &[]);
     let mut calls = Vec::new();
     for site in [leader, others[0], others[1], leader, others[0]] {
         calls.push(center.caller(site).await);
@@ -131,6 +134,23 @@ async fn feeds_are_equal_across_the_loss_of_the_leader() {
 
     drop(consumer);
     center.end_clean().await;
+}
+
+// Goal: a consumer who has caught up still gets events after more have come at once than a node reads at a time.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_burst_holds_no_consumer_up() {
+    let center = Center::open(Lab::start().await).await;
+    let lab = &center.lab;
+    hire(lab);
+    let consumer = Consumer::start(lab, &[0], &["--kind", "agent-logged-out"]);
+    for round in 1..=2 {
+        operator(lab, "agent login --queue crowd");
+        operator(lab, "agent logout --queue crowd");
+        let has_all = async || Ok(consumer.events().len() == round * AGENTS);
+        lab.cluster.until("the consumer has all events", has_all).await.unwrap();
+    }
+    drop(consumer);
+    center.close().await;
 }
 
 /// A cluster that keeps little of its log, and has gone on without one of its nodes for longer than that: its number, that of

@@ -2,7 +2,9 @@
 
 use tandem_cluster::{
     feed::{At, FeedRow, Page, Reader, RowHead, Torn},
+    history::EndedContact,
     ids::{GroupId, TenantId},
+    machine::history_key,
 };
 use tandem_proto::api::v1::{self as api, CallerNumbers};
 use tandem_raft_store::StoreError;
@@ -12,10 +14,13 @@ use tonic::Status;
 use super::{records, wanted::Wanted};
 use crate::{
     api::{
-        contacts::{contact_id, find_ended, story::feed_end},
+        contacts::{contact_id, story::feed_end},
         tenancy::{is_foreign, is_unknown},
     },
-    cluster::consensus::Core,
+    cluster::{
+        consensus::Core,
+        storage::{Store, read_aside, row_at},
+    },
 };
 
 /// Rows of the history that are read at once.
@@ -106,12 +111,8 @@ pub(super) async fn read(
             Ok(Page::Rows(rows)) => {
                 for row in rows {
                     let made = core.store.read(|replica, _| prepare(replica.0.queue(), row));
-                    for mut one in
-                        made.into_iter().filter(|one| only.is_none_or(|only| only.takes(one)))
-                    {
-                        add_caller(core, &mut one).await;
-                        chunk.events.push(one);
-                    }
+                    let is_wanted = |one: &Prepared| only.is_none_or(|only| only.takes(one));
+                    chunk.events.extend(made.into_iter().filter(is_wanted));
                 }
             }
             Ok(Page::End) => chunk.caught_up = true,
@@ -120,6 +121,7 @@ pub(super) async fn read(
             Err(torn) => return Err(Unread::Lost(torn)),
         }
     }
+    add_callers(core, &mut chunk.events).await.map_err(unreadable)?;
     chunk.next = reader.next().unwrap_or_default();
     Ok(chunk)
 }
@@ -137,15 +139,31 @@ fn prepare(state: &State, row: FeedRow) -> Vec<Prepared> {
     prepared.collect()
 }
 
-/// Names the caller of who has left: the history of contacts knows them for as long as it is kept.
-async fn add_caller(core: &Core, Prepared { event, whole_number, .. }: &mut Prepared) {
-    if !matches!(event.kind.as_str(), "contact-left" | "contact-completed") {
-        return;
+/// Names the callers of those who have left: the history of contacts knows them for as long as it is kept.
+async fn add_callers(core: &Core, events: &mut [Prepared]) -> Result<(), StoreError> {
+    let has_left = |one: &&mut Prepared| {
+        matches!(one.event.kind.as_str(), "contact-left" | "contact-completed")
+    };
+    let with_key =
+        |one: &mut Prepared| Some(history_key(GROUP, contact_id(&one.event.contact).ok()?));
+    let (left, keys): (Vec<_>, Vec<_>) = events
+        .iter_mut()
+        .filter(has_left)
+        .filter_map(|one| with_key(one).map(|key| (one, key)))
+        .unzip();
+    if left.is_empty() {
+        return Ok(());
     }
-    let Ok(id) = contact_id(&event.contact) else { return };
-    if let Ok(Some(ended)) = find_ended(core, id).await {
-        event.caller = records::number(&ended.contact.caller, CallerNumbers::Hidden);
-        *whole_number = records::number(&ended.contact.caller, CallerNumbers::Shown);
-        event.called = ended.contact.called.to_string();
+    core.store.settle_history().await?;
+    let read = move |store: &Store| {
+        keys.iter().map(|key| row_at(store, key, EndedContact::read)).collect()
+    };
+    let ended: Vec<_> = read_aside(&core.store, read).await?;
+    for (Prepared { event, whole_number, .. }, ended) in left.into_iter().zip(ended) {
+        let Some(EndedContact { contact, .. }) = ended else { continue };
+        event.caller = records::number(&contact.caller, CallerNumbers::Hidden);
+        *whole_number = records::number(&contact.caller, CallerNumbers::Shown);
+        event.called = contact.called.to_string();
     }
+    Ok(())
 }

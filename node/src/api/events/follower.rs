@@ -164,6 +164,8 @@ impl Follower {
             let is_first_end = self.ring.is_none();
             let place = self.reader.next().unwrap_or_default();
             let shared = self.ring.as_mut().and_then(|ring| ring.borrow_and_update().since(place));
+            let has_nothing_new =
+                shared.as_ref().is_some_and(|chunks| chunks.iter().all(|it| it.next <= place));
             let chunks = match shared {
                 Some(chunks) => {
                     if let Some(last) = chunks.last().filter(|last| last.next > place) {
@@ -182,7 +184,8 @@ impl Follower {
                 self.told = Some(Instant::now());
                 return Ok(batch);
             }
-            if let Some(ring) = self.ring.as_mut().filter(|_| batch.caught_up) {
+            // The shared reading may need this very thread to get further.
+            if let Some(ring) = self.ring.as_mut().filter(|_| batch.caught_up || has_nothing_new) {
                 // A shared reading that stands still leaves the consumer to itself.
                 tokio::time::timeout(SIGN_OF_LIFE, ring.changed()).await.ok();
             }
