@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_cluster::{
     alone::LastStop,
     calls::leg::{Endpoint, Transport},
@@ -341,10 +342,29 @@ async fn renew_until_ended(
     let mut applying = ProgressWatch::default();
     let mut leaving: Option<JoinHandle<()>> = None;
     let registered_at = Instant::now();
-    let mut heard_leader = true;
+    let (mut heard_leader, mut is_fit, mut leader) = (true, false, core.leader());
+    let mut led_at: Option<Instant> = None;
+    // Not awaited: a lost answer must not delay the next request.
+    let begin_renewal = || {
+        let (core, refused, told) =
+            (Arc::clone(core), Arc::clone(&refused_tx), Arc::clone(&told_tx));
+        tokio::spawn(async move {
+            match renew(&core, epoch, length, registered_at).await {
+                Renewal::Refused => {
+                    refused.send_replace(true);
+                }
+                Renewal::Granted(by_leader) => {
+                    let shorter = length.min(by_leader);
+                    told.send_if_modified(|last| std::mem::replace(last, shorter) != shorter);
+                }
+                Renewal::Unanswered => {}
+            }
+        });
+    };
     loop {
         tokio::select! {
             _ = renewals.tick() => {
+                is_fit = false;
                 match calls.check(core.call_progress.turns()) {
                     Progress::Moving => {}
                     Progress::Stalled => {
@@ -367,28 +387,25 @@ async fn renew_until_ended(
                     }
                     continue;
                 }
-                if core.hears_no_leader() {
+                if core.raft.is_leader() {
+                    led_at = Some(Instant::now());
+                }
+                // A node that has just led has had no leader to hear.
+                if core.hears_no_leader() && led_at.is_none_or(|at| at.elapsed() > length) {
                     if std::mem::take(&mut heard_leader) {
                         tracing::warn!("no leader reaches this node: the lease is left to run out");
                     }
                     continue;
                 }
                 heard_leader = true;
-                let (core, refused) = (Arc::clone(core), Arc::clone(&refused_tx));
-                let told = Arc::clone(&told_tx);
-                // Not awaited: a lost answer must not delay the next request.
-                tokio::spawn(async move {
-                    match renew(&core, epoch, length, registered_at).await {
-                        Renewal::Refused => {
-                            refused.send_replace(true);
-                        }
-                        Renewal::Granted(by_leader) => {
-                            let shorter = length.min(by_leader);
-                            told.send_if_modified(|last| std::mem::replace(last, shorter) != shorter);
-                        }
-                        Renewal::Unanswered => {}
-                    }
-                });
+                is_fit = true;
+                begin_renewal();
+            }
+            // An election has used up much of the lease, so the new leader is asked at once.
+            () = until_another_leads(core, &mut leader) => {
+                if is_fit {
+                    begin_renewal();
+                }
             }
             Ok(()) = told.changed() => renewals = renewal_ticks(*told.borrow_and_update()),
             _ = ended.wait_for(|last| last.is_some_and(|last| last >= epoch)) => return Ok(()),
@@ -399,6 +416,17 @@ async fn renew_until_ended(
             Ok(index) = until_diverged(&mut diverged) => return Err(Exit::Diverged { index }),
         }
     }
+}
+
+/// Returns when a node leads that is not the `last` one, and notes it there.
+async fn until_another_leads(core: &Core, last: &mut Option<NodeId>) {
+    let mut changes = core.raft.server_metrics();
+    while core.leader().is_none_or(|leader| Some(leader) == *last) {
+        if changes.changed().await.is_err() {
+            return std::future::pending().await;
+        }
+    }
+    *last = core.leader();
 }
 
 /// Of renewals.
@@ -479,7 +507,12 @@ async fn grant(core: &Core, node: NodeId, epoch: Epoch, may_wait: bool) -> Renew
     core.lease_table.lock().asks(node, epoch, Instant::now());
     let proofs = if may_wait { &core.renewals } else { &core.quorum };
     let Some(index) = proofs.prove().await else { return Renewal::Unanswered };
-    // Use a state at least as new as the proof, so that an epoch that a committed entry ended is never extended.
+    // Use a state at least as new as the proof, so that an epoch that a committed entry ended is never extended. During
+    // a takeover some committed entry always waits to be applied, so a leader that did not wait would renew no lease.
+    let wait = core.raft.wait(Some(Duration::from_millis(core.config.lease_ms)));
+    if wait.applied_index_at_least(Some(index), "the renewal of a lease").await.is_err() {
+        return Renewal::Unanswered;
+    }
     let current = core.store.read(|replica, applied| {
         let caught_up = applied.is_some_and(|applied| applied.index >= index);
         let row = replica.0.nodes().get(&node).map(|row| (row.epoch, row.is_up()));
