@@ -20,6 +20,9 @@ use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, pem::PemOb
 use tandem_common::{identity::Role, text, tls};
 use x509_parser::prelude::{CertificateRevocationList, FromDer, X509Certificate};
 
+/// After the loss of a site thousands of phones connect at once, and a handshake on the library's usual curve, P-384,
+/// costs many times as much.
+static KEY_KIND: &rcgen::SignatureAlgorithm = &rcgen::PKCS_ECDSA_P256_SHA256;
 const A_DAY: Duration = Duration::from_secs(86_400);
 /// An authority lasts much longer than what it signs.
 pub(super) const AUTHORITY_DAYS: u32 = 7_300;
@@ -49,7 +52,7 @@ impl Authority {
         let mut params = lasting(CertificateParams::default(), &name, AUTHORITY_DAYS);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        let pair = KeyPair::generate()?;
+        let pair = KeyPair::generate_for(KEY_KIND)?;
         let (own, key) = (params.self_signed(&pair)?.pem(), pair.serialize_pem());
         let made =
             Self { file, issuer: Issuer::new(params, pair), own, list: String::new(), former };
@@ -164,7 +167,7 @@ impl Authority {
     fn sign(&self, mut params: CertificateParams, cert: &Path) -> Result<()> {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.use_authority_key_identifier_extension = true;
-        let pair = KeyPair::generate()?;
+        let pair = KeyPair::generate_for(KEY_KIND)?;
         let own = params.signed_by(&pair, &self.issuer)?;
         write(&cert.with_extension("key"), &pair.serialize_pem(), 0o600)?;
         write(cert, &own.pem(), 0o644)
