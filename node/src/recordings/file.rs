@@ -53,6 +53,10 @@ impl PieceId {
     pub(super) fn of(piece: &StoredPiece) -> Self {
         Self { start: piece.start, take: piece.take, samples: piece.samples }
     }
+
+    pub(super) fn without_audio(self) -> StoredPiece {
+        StoredPiece { start: self.start, take: self.take, samples: self.samples, ..<_>::default() }
+    }
 }
 
 /// Where a piece stands in its file.

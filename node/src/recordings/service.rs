@@ -1,6 +1,7 @@
 //! What other nodes ask of this node's store, and how this node asks any store, its own included.
 
 use std::{
+    collections::BTreeSet,
     io,
     pin::Pin,
     sync::Arc,
@@ -37,6 +38,8 @@ use crate::{
 const MESSAGE_BYTES: usize = 256 * 1024;
 /// Pieces in one message, for those of a pause have no audio.
 const MESSAGE_PIECES: usize = 1_000;
+/// A node names so many of its pieces when it asks for the others. Further ones are sent to it in vain.
+const KNOWN_PIECES_MAX: usize = 20_000;
 /// One request seals files anew for about this long.
 const RESEAL_FOR: Duration = Duration::from_secs(2);
 
@@ -45,7 +48,11 @@ type Answer<T> = Result<Response<T>, Status>;
 
 impl From<FileId> for wire::StoredFile {
     fn from(id: FileId) -> Self {
-        Self { contact: id.contact.ordinal.0, is_voicemail: id.kind == Kind::Voicemail }
+        Self {
+            contact: id.contact.ordinal.0,
+            is_voicemail: id.kind == Kind::Voicemail,
+            known: Vec::new(),
+        }
     }
 }
 
@@ -103,14 +110,19 @@ impl Store {
     }
 
     pub(super) fn own_pieces(&self, id: FileId) -> Pieces {
+        self.own_pieces_except(id, BTreeSet::new())
+    }
+
+    fn own_pieces_except(&self, id: FileId, known: BTreeSet<PieceId>) -> Pieces {
         let (files, (sender, receiver)) = (Arc::clone(&self.files), mpsc::channel(2));
         crate::background::runtime().spawn_blocking(move || {
             let send = |message| {
                 sender.blocking_send(message).map_err(|_| io::Error::other("the reader has gone"))
             };
             let read = || {
-                let contents =
+                let mut contents =
                     files.contents(id)?.ok_or_else(|| io::Error::other("this node has no copy"))?;
+                contents.pieces.retain(|piece, _| !known.contains(piece));
                 let mut message =
                     wire::StoredPieces { about: contents.about.clone().into(), pieces: Vec::new() };
                 let mut bytes = 0;
@@ -131,29 +143,43 @@ impl Store {
         Box::pin(ReceiverStream::new(receiver))
     }
 
-    /// Adds what another node's copy has and this one lacks.
+    /// Adds what another node's copy has and this one lacks. Only that crosses the link.
     async fn fetch_from(&self, core: &Core, node: NodeId, id: FileId) -> Result<(), Status> {
-        self.add_pieces(id, self.pieces_at(core, node, id).await?).await
+        let known = self.known_pieces(id).await?;
+        let named = known.iter().take(KNOWN_PIECES_MAX).map(|piece| piece.without_audio());
+        let request = wire::StoredFile { known: named.collect(), ..id.into() };
+        let messages = client(core, node)?.read(request).await?.into_inner().boxed();
+        self.add_pieces_except(id, messages, &known).await
     }
 
-    /// Adds those of these pieces that this node's copy lacks. They are not synced yet.
-    pub(super) async fn add_pieces(&self, id: FileId, mut messages: Pieces) -> Result<(), Status> {
+    /// The pieces of this node's copy. It fails when there is no room for more.
+    async fn known_pieces(&self, id: FileId) -> Result<BTreeSet<PieceId>, Status> {
         let known = self.aside(move |files| {
             files.folder.check_room()?;
             // An unreadable copy is made anew.
-            Ok(files
-                .contents(id)
-                .ok()
-                .flatten()
-                .map(|contents| contents.pieces)
-                .unwrap_or_default())
+            let contents = files.contents(id).ok().flatten();
+            Ok(contents.into_iter().flat_map(|contents| contents.pieces.into_keys()).collect())
         });
-        let (known, mut about) = (known.await.map_err(unavailable)?, bytes::Bytes::new());
+        known.await.map_err(unavailable)
+    }
+
+    /// Adds those of these pieces that this node's copy lacks. They are not synced yet.
+    pub(super) async fn add_pieces(&self, id: FileId, messages: Pieces) -> Result<(), Status> {
+        self.add_pieces_except(id, messages, &self.known_pieces(id).await?).await
+    }
+
+    async fn add_pieces_except(
+        &self,
+        id: FileId,
+        mut messages: Pieces,
+        known: &BTreeSet<PieceId>,
+    ) -> Result<(), Status> {
+        let mut about = bytes::Bytes::new();
         while let Some(mut message) = messages.next().await.transpose()? {
             if about.is_empty() {
                 about = message.about;
             }
-            message.pieces.retain(|piece| !known.contains_key(&PieceId::of(piece)));
+            message.pieces.retain(|piece| !known.contains(&PieceId::of(piece)));
             let about = about.clone();
             let appended = self.aside(move |files| files.append(id, &about, message.pieces)).await;
             appended.inspect_err(|error| self.note_failure(error)).map_err(unavailable)?;
@@ -198,7 +224,9 @@ impl Keeper for Store {
     }
 
     async fn read(&self, request: Request<wire::StoredFile>) -> Answer<Pieces> {
-        Ok(Response::new(self.own_pieces(request.into_inner().into())))
+        let file = request.into_inner();
+        let known = file.known.iter().map(PieceId::of).collect();
+        Ok(Response::new(self.own_pieces_except(file.into(), known)))
     }
 
     async fn fetch(&self, request: Request<wire::FetchRequest>) -> Answer<wire::StoredCopy> {
@@ -227,7 +255,7 @@ impl Keeper for Store {
         request: Request<wire::AppendMessageRequest>,
     ) -> Answer<wire::KeeperReply> {
         let wire::AppendMessageRequest { contact, piece, is_first } = request.into_inner();
-        let id = FileId::from(wire::StoredFile { contact, is_voicemail: true });
+        let id = FileId::from(wire::StoredFile { contact, is_voicemail: true, known: Vec::new() });
         let written = self.on_disk(move |files| {
             // The reserve has room for the rest of a message that has begun.
             if is_first {
