@@ -9,7 +9,7 @@ use tokio::{sync::watch, time::timeout};
 use super::view::Center;
 use crate::connect::Session;
 
-/// A node says something four times a second.
+/// A node says something at least once a second.
 const SILENT: Duration = Duration::from_secs(2);
 
 /// What the stream has said so far.

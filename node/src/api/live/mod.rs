@@ -8,7 +8,10 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 use futures_util::{Stream, stream};
 use tandem_cluster::ids::TenantId;
 use tandem_proto::api::v1 as api;
-use tokio::sync::{Notify, watch};
+use tokio::{
+    sync::{Notify, watch},
+    time::Instant,
+};
 use tonic::{Request, Response, Status};
 
 use self::picture::{Picture, TREND_EVERY_MS, TenantPicture};
@@ -16,6 +19,10 @@ use super::Api;
 use crate::{cluster::consensus::Core, rpc::center_server::Center, ticks};
 
 pub(super) const TICK: Duration = Duration::from_millis(250);
+/// Counting takes long when the processors are busy. Then pictures are so many times that apart, which leaves the time
+/// to the calls. Readers take a stream for broken after 2 s.
+const APART_TIMES: u32 = 25;
+const APART_MAX: Duration = Duration::from_millis(800);
 /// A node that has heard no leader for so long tells its readers that it is cut off. An election takes less.
 const SILENT_MS_MAX: u64 = 1_200;
 
@@ -42,8 +49,12 @@ impl Live {
         let mut ticks = ticks::every(TICK);
         loop {
             ticks.tick().await;
-            let before = Arc::clone(&self.pictures.borrow());
+            let (before, began) = (Arc::clone(&self.pictures.borrow()), Instant::now());
             self.pictures.send_replace(Arc::new(Picture::take(&core, &before).await));
+            let apart = APART_MAX.min(began.elapsed() * APART_TIMES);
+            if apart > TICK {
+                ticks.reset_at(began + apart);
+            }
             if self.pictures.is_closed() {
                 tokio::time::timeout(
                     Duration::from_millis(TREND_EVERY_MS),
