@@ -3,6 +3,8 @@
 //! A key is one of four low and one of four high frequencies. Speech has such pairs too, but hardly ever alone and
 //! steady. So the two must hold nearly all of the power in several windows in a row.
 
+use std::array::from_fn;
+
 use crate::{
     dtmf::{Digit, DtmfEvent},
     g711::Codec,
@@ -13,6 +15,7 @@ use crate::{
 
 /// 15 ms. A shorter window cannot tell neighbouring frequencies apart, and a longer one misses those that are 1.5 % off.
 const WINDOW: usize = 120;
+const _: () = assert!(WINDOW.is_multiple_of(8));
 /// Windows overlap by half.
 const STEP: usize = WINDOW / 2;
 /// 2 cos(2π f / 8000) of 697, 770, 852 and 941 Hz, and of 1209, 1336, 1477 and 1633 Hz.
@@ -121,17 +124,20 @@ impl Held {
 
 /// The key whose two tones fill a window. Goertzel's recurrence gives the power at each frequency.
 fn key_in(window: &[f32]) -> Option<Digit> {
-    let all = window.iter().map(|sample| sample * sample).sum::<f32>() / WINDOW as f32;
+    // In rows of eight, the processor does the sums and the frequencies side by side.
+    let mut squares = [0.0_f32; 8];
+    for row in window.as_chunks::<8>().0 {
+        squares = from_fn(|at| squares[at] + row[at] * row[at]);
+    }
+    let all = squares.iter().sum::<f32>() / WINDOW as f32;
     if all < 2.0 * POWER_MIN {
         return None;
     }
-    let mut states = [(0.0_f32, 0.0_f32); 8];
+    let (mut last, mut before) = ([0.0_f32; 8], [0.0_f32; 8]);
     for sample in window {
-        for ((last, before), coefficient) in states.iter_mut().zip(COEFFICIENTS) {
-            (*last, *before) = (sample + coefficient * *last - *before, *last);
-        }
+        (last, before) = (from_fn(|at| sample - before[at] + COEFFICIENTS[at] * last[at]), last);
     }
-    let powers = states.iter().zip(COEFFICIENTS).map(|((last, before), coefficient)| {
+    let powers = last.iter().zip(&before).zip(COEFFICIENTS).map(|((last, before), coefficient)| {
         let squared = last * last + before * before - coefficient * last * before;
         2.0 * squared / (WINDOW * WINDOW) as f32
     });
