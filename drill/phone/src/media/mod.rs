@@ -80,7 +80,7 @@ pub(crate) struct MediaEvent {
 pub(crate) struct MediaPlane {
     streams: BTreeMap<StreamId, Stream>,
     slots: Vec<Vec<StreamId>>,
-    packing: Packing,
+    pub(crate) packing: Packing,
     serial: u64,
     /// The last slot, counted from the run's start, that was served.
     served: u64,

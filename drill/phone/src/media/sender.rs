@@ -51,7 +51,7 @@ pub enum Packing {
     Usual,
     /// Each packet has 60 ms.
     Long,
-    /// Only one of so many usual packets is sent. That still shows who hears whom.
+    /// Only one of so many long packets is sent. That still shows who hears whom.
     OneOf(NonZeroU8),
 }
 
@@ -62,18 +62,23 @@ impl Packing {
         self.frames_apart() * 20
     }
 
+    /// The audio in one packet. A phone asks for packets as long as its own.
+    pub(crate) const fn packet_ms(self) -> u64 {
+        self.frames() * 20
+    }
+
     pub(crate) const fn frames_apart(self) -> u64 {
         match self {
             Self::Usual | Self::Long => self.frames(),
-            Self::OneOf(packets) => packets.get() as u64,
+            Self::OneOf(packets) => packets.get() as u64 * self.frames(),
         }
     }
 
     /// The frames of one packet.
     pub(crate) const fn frames(self) -> u64 {
         match self {
-            Self::Usual | Self::OneOf(_) => 1,
-            Self::Long => LONG_FRAMES,
+            Self::Usual => 1,
+            Self::Long | Self::OneOf(_) => LONG_FRAMES,
         }
     }
 }

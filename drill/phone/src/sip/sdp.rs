@@ -405,6 +405,7 @@ pub(crate) fn own_audio(
     telephone_event: Option<u8>,
     direction: Direction,
     rtcp_mux: RtcpMux,
+    packet_ms: u64,
 ) -> MediaDescription {
     let mut formats: Vec<String> = codecs.iter().map(|(_, number)| number.to_string()).collect();
     let mut attributes: Vec<(String, Option<String>)> = Vec::new();
@@ -416,7 +417,7 @@ pub(crate) fn own_audio(
         attributes.push(("rtpmap".into(), Some(format!("{number} telephone-event/8000"))));
         attributes.push(("fmtp".into(), Some(format!("{number} 0-15"))));
     }
-    attributes.push(("ptime".into(), Some("20".into())));
+    attributes.push(("ptime".into(), Some(packet_ms.to_string())));
     if rtcp_mux == RtcpMux::Shared {
         attributes.push(("rtcp-mux".into(), None));
     }

@@ -236,7 +236,8 @@ impl Core {
             tracing::warn!(%error, "an incoming call gets no audio");
             NO_MEDIA
         })?;
-        let mut session = Session::new(stream, ip, port, &audio, &mut self.dice);
+        let mut session =
+            Session::new(stream, ip, port, &audio, self.media.packing.packet_ms(), &mut self.dice);
         let now = self.now;
         if let (true, Some(stream)) = (wav, self.media.get(stream)) {
             stream.record(now);

@@ -39,7 +39,14 @@ impl Core {
         let mut audio = config.audio;
         audio.sent = plan.sent.unwrap_or(audio.sent);
         let (stream, port) = self.open_stream(id, address.ip(), tag, &audio)?;
-        let session = Session::new(stream, address.ip(), port, &audio, &mut self.dice);
+        let session = Session::new(
+            stream,
+            address.ip(),
+            port,
+            &audio,
+            self.media.packing.packet_ms(),
+            &mut self.dice,
+        );
         let (codecs, event) = session.offered_formats();
         let now = self.now;
         if let Some(stream) = self.media.get(stream) {

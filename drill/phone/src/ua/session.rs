@@ -23,6 +23,7 @@ pub(crate) struct Session {
     port: u16,
     codecs: Vec<RtpCodec>,
     rtcp: RtcpOffer,
+    packet_ms: u64,
     /// What this side sends with, for the whole call. `None`: it sends in clear.
     key: Option<SrtpKey>,
     session_id: u64,
@@ -63,6 +64,7 @@ impl Session {
         ip: IpAddr,
         port: u16,
         audio: &AudioConfig,
+        packet_ms: u64,
         dice: &mut Dice,
     ) -> Self {
         Self {
@@ -71,6 +73,7 @@ impl Session {
             port,
             codecs: audio.codecs.clone(),
             rtcp: audio.rtcp,
+            packet_ms,
             key: (audio.encryption == Encryption::Always).then(|| SrtpKey::draw(dice)),
             // Fits the 63 bits that every reader of NTP-like ids can hold.
             session_id: dice.u64() >> 2,
@@ -101,7 +104,8 @@ impl Session {
             RtcpOffer::Mux => RtcpMux::Shared,
             RtcpOffer::NextPort => RtcpMux::NextPort,
         };
-        let own = self.with_key(own_audio(self.port, &codecs, event, self.wanted, mux));
+        let own =
+            self.with_key(own_audio(self.port, &codecs, event, self.wanted, mux, self.packet_ms));
         let index = self.audio_index();
         let mut media: Vec<MediaDescription> = self.sections.iter().map(refused).collect();
         match media.get_mut(index) {
@@ -131,8 +135,14 @@ impl Session {
         let chosen = view.codecs.first().copied().unwrap_or((RtpCodec::Pcmu, 0));
         let mux = if view.rtcp_mux { RtcpMux::Shared } else { RtcpMux::NextPort };
         let direction = view.direction.answer(self.wanted);
-        let own =
-            self.with_key(own_audio(self.port, &[chosen], view.telephone_event, direction, mux));
+        let own = self.with_key(own_audio(
+            self.port,
+            &[chosen],
+            view.telephone_event,
+            direction,
+            mux,
+            self.packet_ms,
+        ));
         let mut media: Vec<MediaDescription> = self.sections.iter().map(refused).collect();
         if let Some(section) = media.get_mut(view.index) {
             *section = own;
@@ -249,7 +259,7 @@ mod tests {
 
     fn session() -> Session {
         let ip = "127.0.0.2".parse().expect("address");
-        Session::new(StreamId(1), ip, 40_000, &AudioConfig::default(), &mut Dice::from_seed(1))
+        Session::new(StreamId(1), ip, 40_000, &AudioConfig::default(), 20, &mut Dice::from_seed(1))
     }
 
     fn offer(version: u64, port: u16, tail: &str) -> String {
@@ -344,7 +354,8 @@ mod tests {
     fn keys_are_agreed_or_the_offer_is_refused() {
         let audio = AudioConfig { encryption: Encryption::Always, ..AudioConfig::default() };
         let ip = "127.0.0.2".parse().expect("address");
-        let mut session = Session::new(StreamId(1), ip, 40_000, &audio, &mut Dice::from_seed(1));
+        let mut session =
+            Session::new(StreamId(1), ip, 40_000, &audio, 20, &mut Dice::from_seed(1));
         assert!(session.offer().contains("m=audio 40000 RTP/SAVP "));
         let line =
             |tag, suite| format!("a=crypto:{tag} {suite} inline:{}|2^31\r\n", "A".repeat(40));

@@ -186,7 +186,19 @@ impl Call {
     /// # Errors
     /// As [`Call::wait_for`].
     pub async fn wait_ended(&self, wait_ms_max: u64) -> Result<CallReport, PhoneError> {
-        self.wait_for(wait_ms_max, "the end", |report| report.state == CallState::Ended).await
+        // Each look would copy the whole report, and hundreds may wait for minutes.
+        let (mut view, began) = (self.view.clone(), tokio::time::Instant::now());
+        let ended = async { view.wait_for(|view| view.state == CallState::Ended).await.is_ok() };
+        tokio::time::timeout(Duration::from_millis(wait_ms_max), ended).await.ok();
+        let report = self.report().await?;
+        if report.state == CallState::Ended {
+            return Ok(report);
+        }
+        Err(PhoneError::Deadline {
+            what: "the end".to_owned(),
+            waited_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
+            report: Some(Box::new(report)),
+        })
     }
 
     async fn act<T: Send + 'static>(

@@ -170,10 +170,7 @@ async fn run(
         let wake = started + Duration::from_micros(planned.as_us());
         tokio::select! {
             biased;
-            () = tokio::time::sleep_until(wake.into()) => {
-                let now = shared.now();
-                shared.core.borrow_mut().on_time(now);
-            }
+            () = tokio::time::sleep_until(wake.into()) => {}
             () = shared.earlier.notified() => {}
             command = queue.recv() => match command {
                 Some(command) => {
@@ -183,6 +180,11 @@ async fn run(
                 }
                 None => break,
             },
+        }
+        // A sleep ends a little late. In a busy world something else always comes first, and would put the timers off.
+        let now = shared.now();
+        if now >= planned {
+            shared.core.borrow_mut().on_time(now);
         }
     }
 }
