@@ -95,9 +95,9 @@ pub(super) const fn calls_out(tenant: u64, agent: u64) -> bool {
 pub(super) fn size_nodes(cluster: &LocalCluster) -> Result<()> {
     tls::listen(cluster)?;
     for city in 0..CITIES.len() {
-        // Most calls send only a packet in seconds, and filling their silence would undo that saving.
+        // Most calls send only a packet in seconds, and filling or probing their silence would undo that saving.
         let relay = "media_ports = \"10000-29999\"\nsessions_max = 8000\nlink_flows_max = 8000\n\
-                     fill_silence_after_ms = 600000";
+                     fill_silence_after_ms = 600000\nmedia_stopped_after_ms = 7000";
         cluster.put_settings(city, "relay", relay)?;
         cluster.put_settings(city, "backup", "every_hours = 0.1\nkeep = 2")?;
     }

@@ -36,8 +36,8 @@ const LAST_CALLS_MS: u64 = 20_000;
 const LEGS_END_WITHIN_MS: u64 = 90_000;
 /// One of so many agents transfers every caller.
 const TRANSFERRING_EVERY: u64 = 25;
-/// One packet in three seconds.
-const THIN: Packing = Packing::OneOf(NonZeroU8::new(150).expect("not zero"));
+/// One packet in five seconds.
+const THIN: Packing = Packing::OneOf(NonZeroU8::new(83).expect("not zero"));
 
 /// Phones that send alike, and their carrier.
 struct Crowd {

@@ -1,6 +1,9 @@
 //! Judges a soak by what the phones experienced, and compares that with what the cluster has kept.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use tandem_phone::{EndCause, SenderTag};
 use tandem_proto::api::v1 as api;
@@ -102,7 +105,12 @@ pub(super) fn books(
         }
         let mut complain = |what: String| problems.push(format!("{}: {what}", name(leg)));
         let own = records.get(number.as_str()).into_iter().flatten();
-        let served: Vec<_> = own.filter(|record| !record.agents.is_empty()).collect();
+        let mut served: Vec<_> = own.filter(|record| !record.agents.is_empty()).collect();
+        // A node that the carrier has given up may answer late. That is a call too, which the carrier ends at once.
+        served.sort_by_key(|record| Reverse(record.talked_ms));
+        for _ in 0..leg.nodes_given_up.min(served.len().saturating_sub(1)) {
+            served.pop_if(|record| record.talked_ms < SURELY_TALKED_MS);
+        }
         let [record] = served[..] else {
             complain(format!("it has {} records with an agent", served.len()));
             continue;
@@ -152,6 +160,7 @@ mod tests {
             began_ms: 0,
             ended_ms: 100_000,
             end: EndCause::HungUpHere,
+            nodes_given_up: 0,
             voices: vec![Voice {
                 tag: SenderTag(other),
                 first_ms: 0,

@@ -35,6 +35,8 @@ pub(super) struct Leg {
     /// When this side hung up, or else when the call ended.
     pub(super) ended_ms: u64,
     pub(super) end: EndCause,
+    /// The nodes that the caller has tried before the last one.
+    pub(super) nodes_given_up: usize,
     /// In the order in which they were first heard.
     pub(super) voices: Vec<Voice>,
 }
@@ -66,6 +68,7 @@ impl Leg {
             began_ms: report.started_us.ms_since(zero),
             ended_ms: ended.ms_since(zero),
             end: report.end.clone().unwrap_or(EndCause::WorldStopped),
+            nodes_given_up: report.attempts.len().saturating_sub(1),
             voices,
         }
     }

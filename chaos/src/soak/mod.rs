@@ -52,7 +52,7 @@ use crate::{
 const SAMPLES: u64 = 180;
 const SAMPLE_EVERY_MS_MAX: u64 = 10_000;
 /// Waking for each packet would take much of the processor time that the cluster needs.
-const ROUTER_REST_US: u64 = 3_000;
+const ROUTER_REST_US: u64 = 5_000;
 
 /// Runs a soak, and ends with its exit code.
 #[must_use]

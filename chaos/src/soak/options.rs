@@ -18,7 +18,7 @@ pub struct Options {
     /// The center's size. Each tenant has 50 agents, 10 queues, a console, and 39 calls at once.
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = value_parser!(u64).range(1..=100))]
     pub(super) tenants: u64,
-    /// So many of them carry all their audio and are recorded. The others send one packet in three seconds.
+    /// So many of them carry all their audio and are recorded. The others send one packet in five seconds.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u64).range(0..=100))]
     pub(super) recorded_tenants: u64,
     /// The average length of a conversation. Shorter calls arrive more often.

@@ -219,6 +219,13 @@ impl Seen<'_> {
             let samples = self.samples.iter().filter(|it| it.at_ms <= self.options.length_ms());
             samples.map(|it| (minutes(it.at_ms), value(it))).collect()
         };
+        // A time in which no timed caller came has no point.
+        let waits = |percent| -> Vec<Point> {
+            over_time(&|from, to| percentile(self.waits_s(from, to), percent))
+                .into_iter()
+                .filter(|(_, wait_s)| *wait_s > 0.0)
+                .collect()
+        };
         let standing = |at, _| {
             self.callers().filter(|leg| (leg.began_ms..leg.ended_ms).contains(&at)).count() as f64
         };
@@ -226,10 +233,7 @@ impl Seen<'_> {
             self.chart("callers", &[("at once", over_time(&standing))]),
             self.chart(
                 "seconds until an agent is heard, with the flow and the ring",
-                &[
-                    ("median", over_time(&|from, to| percentile(self.waits_s(from, to), 50))),
-                    ("p95", over_time(&|from, to| percentile(self.waits_s(from, to), 95))),
-                ],
+                &[("median", waits(50)), ("p95", waits(95))],
             ),
             self.chart(
                 "seconds of a pause in a conversation",

@@ -110,10 +110,12 @@ impl Chart {
     /// Labels right of the ends of curves. One that would cover another moves down.
     pub fn end_labels(&mut self, mut labels: Vec<(&str, Point, &str)>) {
         labels.sort_by(|(_, one, _), (_, other, _)| other.1.total_cmp(&one.1));
-        let mut free_from = 0.0;
-        for (class, end, words) in labels {
+        let (mut free_from, (_, base)) = (0.0, self.place((self.x.range.1, self.y.range.0)));
+        let rows_below = (0..labels.len()).rev();
+        for ((class, end, words), rows_below) in labels.into_iter().zip(rows_below) {
             let (x, y) = self.place(end);
-            let y = y.max(free_from);
+            // Below the axis stand its numbers.
+            let y = y.min(base - rows_below as f64 * ROW).max(free_from);
             free_from = y + ROW;
             self.body += &svg::text(&format!("bold {class}"), (x + 10.0, y + 4.0), words);
         }
