@@ -14,6 +14,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use parking_lot::Mutex;
 use tandem_cluster::{ids::ContactId, recording::Stretch};
 use tandem_routing::time::Millis;
 
@@ -156,6 +157,9 @@ impl Folder {
         let path = self.path(id).with_extension("erased");
         let text: String =
             all.iter().map(|Stretch { from, to }| format!("{} {}\n", from.0, to.0)).collect();
+        // The erasure of a caller and the sweep may both come here, and would take each other's unfinished note away.
+        static NOTING: Mutex<()> = Mutex::new(());
+        let _turn = NOTING.lock();
         let mut file = create(&path.with_extension("noting"))?;
         file.write_all(text.as_bytes())?;
         file.sync_data()?;
@@ -180,7 +184,7 @@ impl Folder {
             if id.kind == Kind::Call {
                 shred(&file)?;
             }
-            fs::remove_file(&path)?;
+            if_present(fs::remove_file(&path))?;
             sync_parent(&path)?;
         }
         Ok(())
