@@ -146,7 +146,7 @@ declare!(NODE, "A node's service", Process {
     EMERGENCY_CALLS_FAILED: Counter "tandem_emergency_calls_failed_total" [kind] "Those of them that no trunk or phone has taken.";
     ASKS: Counter "tandem_flow_asks_total" [outcome] "Requests to the programs of call flows: answered, or failed.";
     WARNINGS: Gauge "tandem_warnings" [kind]
-        "Warnings of tandem cluster status about this node, its relay or the whole cluster: token, certificate, disk, events; after the loss of a site: sessions, links, trunks.";
+        "Warnings of tandem cluster status about this node, its relay or the whole cluster: token, certificate, disk, events, storage; after the loss of a site: sessions, links, trunks.";
     SPANS: Counter "tandem_otlp_spans_total" [outcome] "Spans for the OpenTelemetry collector: sent, or dropped because it was slow, missing or refused them.";
 });
 

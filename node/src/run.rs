@@ -160,7 +160,8 @@ where
     let recordings =
         recordings::Store::start(Arc::clone(&membership), key.clone(), outbound.clone());
     let drills = Drills::start(Arc::clone(&membership), key, fault);
-    let support = Support::start(Arc::clone(&membership), peers, tls.clone());
+    let support =
+        Support::start(Arc::clone(&membership), Arc::clone(&recordings), peers, tls.clone());
     serve_peers(&membership, &drills, &recordings, &support, &tls, cluster, &failed);
     let gate = Gate::start(
         Arc::clone(&membership),

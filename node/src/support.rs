@@ -16,7 +16,7 @@ use crate::{
         server::{Membership, no_member},
         transport::Peers,
     },
-    diagnosis,
+    diagnosis, recordings,
     rpc::support_server,
     warnings::Warnings,
 };
@@ -40,11 +40,12 @@ impl Support {
     /// Begins to look for warnings once this node is a member.
     pub(crate) fn start(
         membership: Arc<Membership>,
+        recordings: Arc<recordings::Store>,
         peers: Peers,
         credentials: Credentials,
     ) -> Arc<Self> {
         let warnings = Arc::new(Warnings::default());
-        tokio::spawn(Arc::clone(&warnings).keep(Arc::clone(&membership), credentials));
+        tokio::spawn(Arc::clone(&warnings).keep(Arc::clone(&membership), recordings, credentials));
         Arc::new(Self { membership, peers, diagnoses: Semaphore::new(DIAGNOSES_MAX), warnings })
     }
 

@@ -28,16 +28,18 @@ const UNSENT: &str = ".unsent";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const AGAIN_AFTER: Duration = Duration::from_secs(20);
 
-/// Notes that a backup is to be sent. Returns the names of the storages that get it.
+/// Notes that a backup is to be sent. Returns the names of the storages that get it now. One that another cluster has
+/// gets it when it is taken over.
 pub(crate) async fn note(core: &Core, backup: &Path, made: Timestamp) -> io::Result<Vec<String>> {
     let mut names = storages(core);
-    names.retain(|it| it.takes.backups() && it.claim.cluster == core.member.cluster);
+    names.retain(|it| it.takes.backups());
     if !names.is_empty() {
         let name = backup.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let mark = backup.with_file_name(UNSENT).join(BackupId { made, name }.to_string());
         tokio::task::spawn_blocking(move || create(&mark).and_then(|_| sync_parent(&mark)))
             .await??;
     }
+    names.retain(|it| it.claim.cluster == core.member.cluster);
     Ok(names.iter().map(|settings| settings.name.to_string()).collect())
 }
 
@@ -68,15 +70,24 @@ fn outdated<'a>(all: &'a BTreeSet<BackupId>, owners: &[String], keep: usize) -> 
     scheduled().filter(|id| *id < oldest_kept && !is_others(id)).collect()
 }
 
+/// What came of sending a backup. Of several storages, the last of these counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Sending {
+    Done,
+    /// Another cluster has the storage.
+    PutOff,
+    Failed,
+}
+
 async fn send(
     core: &Core,
     link: &Link,
     id: &BackupId,
     folder: &Path,
     keep: usize,
-) -> Result<(), Status> {
+) -> Result<Sending, Status> {
     if link.standing(core).await? == Standing::Reader {
-        return Ok(());
+        return Ok(Sending::PutOff);
     }
     let mut all = backups::list(&link.vault).await?;
     if all.insert(id.clone()) {
@@ -90,10 +101,32 @@ async fn send(
     for old in outdated(&all, &owners, keep) {
         backups::remove(&link.vault, old).await?;
     }
-    Ok(())
+    Ok(Sending::Done)
 }
 
-/// False when a storage has not taken it.
+async fn send_to_all(
+    core: &Core,
+    recordings: &recordings::Store,
+    id: &BackupId,
+    folder: &Path,
+    keep: usize,
+) -> Sending {
+    let mut worst = Sending::Done;
+    for settings in storages(core).into_iter().filter(|settings| settings.takes.backups()) {
+        let Ok(link) = recordings.link(core, settings.claim.storage) else {
+            worst = Sending::Failed;
+            continue;
+        };
+        let done = send(core, &link, id, folder, keep).await.map_err(|status| {
+            Status::unavailable(format!("the backup {id} is not sent: {}", status.message()))
+        });
+        link.note(Activity::Backups, &done);
+        worst = worst.max(done.unwrap_or(Sending::Failed));
+    }
+    worst
+}
+
+/// Sends the backups that wait, the newest first, until one is done or fails. False when the next try should wait.
 async fn send_newest(
     core: &Core,
     recordings: &recordings::Store,
@@ -101,26 +134,18 @@ async fn send_newest(
     keep: usize,
 ) -> io::Result<bool> {
     let own = folder.clone();
-    let Some(id) = tokio::task::spawn_blocking(move || unsent(&own)).await??.pop_last() else {
-        return Ok(true);
-    };
-    let mut is_sent = true;
-    for settings in storages(core).into_iter().filter(|settings| settings.takes.backups()) {
-        let Ok(link) = recordings.link(core, settings.claim.storage) else {
-            is_sent = false;
-            continue;
-        };
-        let done = send(core, &link, &id, &folder, keep).await;
-        let done = done.map_err(|status| {
-            Status::unavailable(format!("the backup {id} is not sent: {}", status.message()))
-        });
-        link.note(Activity::Backups, &done);
-        is_sent &= done.is_ok();
+    let waiting = tokio::task::spawn_blocking(move || unsent(&own)).await??;
+    for id in waiting.iter().rev() {
+        match send_to_all(core, recordings, id, &folder, keep).await {
+            Sending::Done => {
+                tokio::fs::remove_file(folder.join(UNSENT).join(id.to_string())).await?;
+                return Ok(true);
+            }
+            Sending::PutOff => {}
+            Sending::Failed => return Ok(false),
+        }
     }
-    if is_sent {
-        tokio::fs::remove_file(folder.join(UNSENT).join(id.to_string())).await?;
-    }
-    Ok(is_sent)
+    Ok(waiting.is_empty())
 }
 
 /// Runs until the process ends.

@@ -9,6 +9,8 @@ pub(super) enum Kind {
     Certificate,
     Disk,
     Events,
+    /// The disks, while a storage takes nothing.
+    Storage,
     /// A relay's `sessions_max`, after the loss of a site.
     Sessions,
     /// A relay's `link_flows_max`, after the loss of a site.
@@ -18,11 +20,12 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Token,
         Self::Certificate,
         Self::Disk,
         Self::Events,
+        Self::Storage,
         Self::Sessions,
         Self::Links,
         Self::Trunks,
@@ -35,6 +38,7 @@ impl Kind {
             Self::Certificate => "certificate",
             Self::Disk => "disk",
             Self::Events => "events",
+            Self::Storage => "storage",
             Self::Sessions => "sessions",
             Self::Links => "links",
             Self::Trunks => "trunks",

@@ -19,14 +19,17 @@ use std::{
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tandem_common::tls::Credentials;
-use tandem_proto::{api::v1::Warning, cluster::v1::HostOutlook};
+use tandem_proto::{
+    api::v1::{Storage, Warning},
+    cluster::v1::HostOutlook,
+};
 
 use self::{disks::Disk, kind::Kind};
 use crate::{
     cluster::{consensus::Core, server::Membership},
     metrics,
     node_config::Config,
-    relay, ticks,
+    recordings, relay, ticks,
 };
 
 /// Warnings in the status of the cluster.
@@ -62,6 +65,7 @@ impl Warnings {
     pub(crate) async fn keep(
         self: Arc<Self>,
         membership: Arc<Membership>,
+        recordings: Arc<recordings::Store>,
         credentials: Credentials,
     ) {
         let core = membership.until_member().await;
@@ -69,7 +73,7 @@ impl Warnings {
         tokio::join!(
             self.keep_disks(config),
             self.keep_events(&core),
-            self.keep_judging(&core, config, &credentials)
+            self.keep_judging(&core, config, &recordings, &credentials)
         );
     }
 
@@ -114,11 +118,18 @@ impl Warnings {
         }
     }
 
-    async fn keep_judging(&self, core: &Core, config: &Config, credentials: &Credentials) {
+    async fn keep_judging(
+        &self,
+        core: &Core,
+        config: &Config,
+        recordings: &recordings::Store,
+        credentials: &Credentials,
+    ) {
         let (mut looks, mut logged) = (ticks::every(LOOK_EVERY), Logged::default());
         loop {
             looks.tick().await;
-            let own = self.judge_host(core, config, credentials).await;
+            let mut own = self.judge_host(core, config, credentials).await;
+            own.warnings.extend(of_storages(&config.node.name, recordings.storages_shown(core)));
             self.own.lock().clone_from(&own);
             let mut all = judge_cluster(core, own).await;
             tell(&all, &config.node.name, &mut logged);
@@ -148,6 +159,13 @@ impl Warnings {
             trunks: gather::own_trunks(core, config),
         }
     }
+}
+
+fn of_storages(node: &str, storages: Vec<Storage>) -> impl Iterator<Item = Warning> {
+    storages.into_iter().filter(|storage| !storage.problem.is_empty()).map(move |storage| {
+        let message = format!("node {node} and the storage {}: {}", storage.name, storage.problem);
+        Kind::Storage.of_node(node, message)
+    })
 }
 
 async fn judge_cluster(core: &Core, own: HostOutlook) -> Vec<Warning> {

@@ -10,12 +10,12 @@ use futures_util::future::join_all;
 use serde::Serialize;
 use tandem_cluster::ids::TenantId;
 use tandem_node::rpc::{
-    cluster_client::ClusterClient, config_client::ConfigClient, tenants_client::TenantsClient,
-    trunks_client::TrunksClient,
+    cluster_client::ClusterClient, config_client::ConfigClient, storages_client::StoragesClient,
+    tenants_client::TenantsClient, trunks_client::TrunksClient,
 };
 use tandem_proto::api::v1::{
-    ConfigExportRequest, DiagnoseRequest, LinksRequest, ListTenantsRequest, ListTrunksRequest,
-    Node, StatusReply, StatusRequest,
+    ConfigExportRequest, DiagnoseRequest, LinksRequest, ListStoragesRequest, ListTenantsRequest,
+    ListTrunksRequest, Node, StatusReply, StatusRequest,
 };
 
 use self::content::Content;
@@ -136,6 +136,12 @@ async fn add_center(session: &Session, content: &mut Content) {
         reply.trunks.iter_mut().for_each(|trunk| trunk.settings.clear());
     }
     content.add_json("trunks", trunks);
+    let mut storages =
+        session.look(&ListStoragesRequest { consistency }, StoragesClient::list).await;
+    if let Ok(reply) = &mut storages {
+        reply.storages.iter_mut().for_each(|storage| storage.key_id.clear());
+    }
+    content.add_json("storages", storages);
 
     let mut tenants = BTreeSet::from([TenantId::DEFAULT_NAME.to_owned()]);
     match session.look(&ListTenantsRequest { consistency }, TenantsClient::list).await {

@@ -208,8 +208,16 @@ async fn a_bucket_brings_a_cluster_back() {
 
     center.run_at(0, &format!("recording erase {later} --yes")).unwrap();
     assert!(storage(&center)["problem"].to_string().contains("--take-over"));
+    let is_warned = async || {
+        Ok(center.run_at(0, "cluster status")?["warnings"].to_string().contains("--take-over"))
+    };
+    center.until_shows("the status warns of it", true, is_warned).await;
+    assert_eq!(center.run_at(0, "cluster backup tuesday").unwrap()["storages"], json!([]));
     assert_eq!(s3.versions(""), objects);
     center.run_at(0, "storage put main --take-over").unwrap();
+    let is_sent =
+        async || Ok(s3.versions("backups/").iter().any(|(key, _)| key.ends_with("tuesday")));
+    center.until_shows("the backup that has waited is sent", true, is_sent).await;
     let is_erased =
         async || Ok(s3.versions_of(&later).iter().all(|(key, _)| key.ends_with(".note")));
     center.until_shows("the new cluster erases", true, is_erased).await;
