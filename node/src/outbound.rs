@@ -52,6 +52,10 @@ pub(crate) enum Failure {
     Unreachable(String),
     #[error("TLS failed: {0}; add a private certificate authority to [ask] ca_file")]
     Tls(String),
+    #[error(
+        "TLS failed, because the port answers with something else; check the port and the https:// of its address"
+    )]
+    NoTls,
     #[error("it has rejected the connection, perhaps for this node's certificate: {0}")]
     Rejected(String),
     #[error("its address must begin with https://; http:// is only for this machine")]
@@ -61,6 +65,15 @@ pub(crate) enum Failure {
 impl Failure {
     pub(crate) fn unreachable(error: impl Error) -> Self {
         Self::Unreachable(causes(&error))
+    }
+
+    fn of_handshake(error: &io::Error) -> Self {
+        match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+            Some(rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => {
+                Self::NoTls
+            }
+            _ => Self::Tls(error.to_string()),
+        }
     }
 
     /// In TLS 1.3 a server rejects a certificate when the request is on its way. Its alert can be lost in the reset that
@@ -204,7 +217,7 @@ impl Client {
     async fn secure(&self, host: &str, stream: impl Stream) -> Result<Connection, Failure> {
         let name = ServerName::try_from(host.to_owned()).map_err(Failure::unreachable)?;
         let stream = TlsConnector::from(Arc::clone(&self.tls)).connect(name, stream).await;
-        Connection::over(stream.map_err(|error| Failure::Tls(error.to_string()))?).await
+        Connection::over(stream.map_err(|error| Failure::of_handshake(&error))?).await
     }
 }
 

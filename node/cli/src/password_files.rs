@@ -76,6 +76,15 @@ pub(super) fn read(text: &str, known: &BTreeSet<&str>) -> Result<Vec<NamedPasswo
     // A title may stand above the header.
     let header =
         all.iter().enumerate().find_map(|(at, line)| Some((at + 1, Columns::of_header(line)?)));
+    let is_name_title = |cell: &String| NAME_TITLES.iter().any(|it| cell.eq_ignore_ascii_case(it));
+    if header.is_none()
+        && let Some(first) = all.first()
+        && first.cells.len() > Columns::WITHOUT_HEADER.count
+        && first.cells.iter().any(is_name_title)
+    {
+        let what = format!("no column has the title {PASSWORD_TITLE}; add one, or use --generate");
+        return Err(vec![Fault { line: first.number, what }]);
+    }
     let (first_row, columns) = header.unwrap_or((0, Columns::WITHOUT_HEADER));
     let (mut passwords, mut faults, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
     for row in all.iter().skip(first_row) {
@@ -143,6 +152,14 @@ mod tests {
         let faults = read(&saved, &known()).expect_err("five lines are wrong");
         assert_eq!(faults.iter().map(|fault| fault.line).collect::<Vec<_>>(), [3, 4, 5, 6, 7]);
         assert!(faults.iter().all(|fault| !fault.what.contains("sesame")), "{faults:?}");
+    }
+
+    // Goal: a list of agents without passwords gets one message, not one for each line.
+    #[test]
+    fn a_missing_column_is_named_once() {
+        let faults =
+            read("name,site,queues\namy,lon,a\nbob,lon,a\n", &known()).expect_err("no column");
+        assert!(matches!(&faults[..], [fault] if fault.what.contains("no column")), "{faults:?}");
     }
 
     // Goal: a generated file is read back as it was meant, and its passwords differ.

@@ -31,7 +31,7 @@ pub enum Fault {
     )]
     Changed(String),
     #[error(
-        "the object {0} does not open: it is damaged, or of a cluster with another cluster key"
+        "the object {0} does not open: it is damaged, or of a cluster with another cluster key; check that `certs` is that cluster's"
     )]
     Unreadable(String),
     #[error(
@@ -139,7 +139,7 @@ impl Fault {
             ("SignatureDoesNotMatch", _) => {
                 "check the secret key and --region, and that no proxy changes the Host header".to_owned()
             }
-            ("NoSuchBucket", _) => "create the bucket, or check --bucket".to_owned(),
+            ("NoSuchBucket", _) => "check --bucket, or create the bucket for a new storage".to_owned(),
             ("InvalidObjectState", _) => {
                 "the object was moved to an archive, so restore it there and remove that lifecycle rule".to_owned()
             }
@@ -148,7 +148,7 @@ impl Fault {
                 Some(region) => format!("the bucket is in the region {region}, so correct --region and --endpoint"),
                 None => "check --region and --endpoint".to_owned(),
             },
-            (_, 401 | 403) => format!("check the keys, and allow them {}", operation.permission()),
+            (_, 401 | 403) => format!("check --bucket and the keys, and allow them {}", operation.permission()),
             ("QuotaExceeded" | "XMinioAdminBucketQuotaExceeded", _) | (_, 507) => {
                 "it is full, so make room".to_owned()
             }

@@ -50,7 +50,7 @@ fn endpoint(text: &str, addressing: Addressing) -> Result<String, String> {
     let url = Url::parse(text).ok().filter(|url| text.len() <= SETTING_BYTES_MAX && is_bare(url));
     let parsed = url.and_then(|url| Some((url.as_str().parse::<hyper::Uri>().ok()?, url)));
     let (uri, url) = parsed.ok_or(
-        "the endpoint must be the server's address without the bucket or a password, as \"https://s3.eu-west-2.amazonaws.com\"",
+        "the endpoint must be https:// and the server's address, without the bucket or a password, as \"https://s3.eu-west-2.amazonaws.com\"",
     )?;
     check_scheme(&uri).map_err(|why| format!("the endpoint is refused: {why}"))?;
     if addressing == Addressing::Host && url.domain().is_none() {

@@ -51,12 +51,14 @@ pub(super) fn of(
     ] {
         let new = differences.iter().filter(|one| one.kind == kind && one.action == Action::Add);
         let new = new.map(|one| &one.name).filter(|name| kind != Kind::Trunk || has_account(name));
-        let (new, kind): (Vec<&Name>, _) = (new.collect(), kind.word());
+        let new: Vec<&Name> = new.collect();
+        let (are_many, kind) = (kind != Kind::Trunk && new.len() > 10, kind.word());
         if let Some(first) = new.first() {
-            let message = format!(
-                "{} new {lack}: tandem {kind} password {first} --file FILE",
-                names(kind, &new)
-            );
+            let command = match are_many {
+                true => "passwords --generate FILE".to_owned(),
+                false => format!("password {first} --file FILE"),
+            };
+            let message = format!("{} new {lack}: tandem {kind} {command}", names(kind, &new));
             warnings.push(Problem { place: None, message });
         }
     }

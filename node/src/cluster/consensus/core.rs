@@ -104,8 +104,8 @@ pub struct Core {
 pub enum ReadError {
     /// No leader proved its quorum in time.
     #[error(
-        "no quorum confirmed this reading in time: this site may be cut off; ask for a local \
-         reading (--consistency local) to see what this node knows"
+        "no quorum confirmed this reading in time: this site may be cut off; ask another node, or see what \
+         this one knows with `tandem cluster status --consistency local`"
     )]
     NoQuorum,
     /// This node lags.
