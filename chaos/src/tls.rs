@@ -4,7 +4,7 @@ use std::{net::SocketAddr, path::Path, sync::Arc};
 
 use anyhow::Result;
 use rustls::{
-    ClientConfig, RootCertStore, ServerConfig,
+    ClientConfig, NamedGroup, RootCertStore, ServerConfig,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
 };
 use tandem_phone::Tls;
@@ -38,7 +38,10 @@ pub fn listen(cluster: &LocalCluster) -> Result<()> {
 /// # Errors
 /// When the files in `certs` cannot be used.
 pub fn of_phones(certs: &Path, site: &str) -> Result<Tls> {
-    let crypto = crypto();
+    // Phones agree on a quick group, where this library would insist on P-384.
+    let mut crypto = Arc::unwrap_or_clone(crypto());
+    crypto.kx_groups.retain(|group| group.name() != NamedGroup::secp384r1);
+    let crypto = Arc::new(crypto);
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(certs.join("ca.pem"))?)?;
     let client = ClientConfig::builder_with_provider(Arc::clone(&crypto))

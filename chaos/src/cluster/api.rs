@@ -32,10 +32,7 @@ const LINEARIZABLE: i32 = api::Consistency::Linearizable as i32;
 
 #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
 pub(crate) fn crypto() -> Arc<CryptoProvider> {
-    let mut provider = rustls::crypto::ring::default_provider();
-    // The library would begin with P-384. Phones do not, and thousands of its handshakes take seconds.
-    provider.kx_groups.sort_by_key(|group| group.name() == rustls::NamedGroup::secp384r1);
-    Arc::new(provider)
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 pub(super) fn choose_crypto() {

@@ -81,10 +81,7 @@ pub enum FileError {
 /// The one crypto provider. It is named everywhere, so that no default of the process can be ambiguous.
 pub fn provider() -> Arc<CryptoProvider> {
     #[expect(deprecated, reason = "ring is the one crypto provider: deny.toml")]
-    let mut provider = rustls::crypto::ring::default_provider();
-    // The library would begin with P-384, which takes milliseconds. A takeover connects to thousands of phones at once.
-    provider.kx_groups.sort_by_key(|group| group.name() == rustls::NamedGroup::secp384r1);
-    Arc::new(provider)
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// Makes ring the provider of this process, for libraries that ask for a default.
@@ -145,18 +142,4 @@ pub fn certificates(path: &Path, pem: &[u8]) -> Result<Vec<CertificateDer<'stati
 /// The error for a file that does not hold `what` it should.
 pub fn unusable(path: &Path, what: &'static str, error: impl ToString) -> FileError {
     FileError::Unusable { path: path.to_owned(), what, error: error.to_string() }
-}
-
-#[cfg(test)]
-mod tests {
-    use rustls::NamedGroup::{X25519, secp256r1, secp384r1};
-
-    use super::*;
-
-    // Goal: a handshake begins with a quick group, and a peer that knows only the slow one is still served.
-    #[test]
-    fn the_slow_group_comes_last() {
-        let groups: Vec<_> = provider().kx_groups.iter().map(|group| group.name()).collect();
-        assert_eq!(groups, [X25519, secp256r1, secp384r1]);
-    }
 }

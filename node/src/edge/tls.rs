@@ -10,15 +10,16 @@ use std::{
 
 use parking_lot::{Mutex, RwLock};
 use rustls::{
-    AlertDescription, CertificateError, ClientConfig, Error, RootCertStore, ServerConfig,
-    client::Resumption, pki_types::ServerName, server::NoServerSessionStorage,
+    AlertDescription, CertificateError, ClientConfig, Error, NamedGroup, RootCertStore,
+    ServerConfig, client::Resumption, crypto::CryptoProvider, pki_types::ServerName,
+    server::Acceptor, server::NoServerSessionStorage,
 };
 use tandem_callcontrol::io::TlsPeer;
 use tandem_common::tls::{Credentials, provider};
 use tandem_routing::trunk::HostName;
 use tandem_sip::transaction::Addressee;
 use tokio::{net::TcpStream, time::timeout};
-use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
+use tokio_rustls::{LazyConfigAcceptor, TlsConnector, TlsStream};
 
 use super::{
     peer_certificates::{Accepted, Verifier},
@@ -166,7 +167,9 @@ impl SipTls {
         names: Names,
     ) -> Option<TlsStream<TcpStream>> {
         let handshake = async {
-            let builder = ServerConfig::builder_with_provider(provider())
+            let start = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+            let offered = start.client_hello().named_groups().unwrap_or_default().to_vec();
+            let builder = ServerConfig::builder_with_provider(quick_provider(&offered))
                 .with_safe_default_protocol_versions();
             let builder = builder.map_err(io::Error::other)?;
             let builder = if names.is_empty() {
@@ -179,7 +182,7 @@ impl SipTls {
             // Connections last for days, so resuming them would save nothing.
             (config.session_storage, config.send_tls13_tickets) =
                 (Arc::new(NoServerSessionStorage {}), 0);
-            TlsAcceptor::from(Arc::new(config)).accept(stream).await.map(TlsStream::from)
+            start.into_stream(Arc::new(config)).await.map(TlsStream::from)
         };
         self.finish(from, handshake).await
     }
@@ -192,7 +195,7 @@ impl SipTls {
     ) -> Option<TlsStream<TcpStream>> {
         let handshake = async {
             let (asked_for, withholds_certificate) = self.approach_to(to.ip(), addressee);
-            let builder = ClientConfig::builder_with_provider(provider())
+            let builder = ClientConfig::builder_with_provider(quick_provider(&[]))
                 .with_safe_default_protocol_versions()
                 .map_err(io::Error::other)?
                 .dangerous()
@@ -252,6 +255,19 @@ impl SipTls {
     }
 }
 
+/// A key exchange on P-384 takes milliseconds, and after the loss of a site thousands of phones connect at once. The library
+/// would propose it first, and as a server it insists on it. So it is left out for a peer that has `offered` another group.
+fn quick_provider(offered: &[NamedGroup]) -> Arc<CryptoProvider> {
+    const SLOW: NamedGroup = NamedGroup::secp384r1;
+    let mut provider = Arc::unwrap_or_clone(provider());
+    let groups = &mut provider.kx_groups;
+    groups.sort_by_key(|group| group.name() == SLOW);
+    if groups.iter().any(|group| group.name() != SLOW && offered.contains(&group.name())) {
+        groups.retain(|group| group.name() != SLOW);
+    }
+    Arc::new(provider)
+}
+
 /// A message without an addressee may be for any carrier at its address.
 fn is_meant(carrier: &TlsPeer, addressee: Option<&Addressee>) -> bool {
     addressee.is_none_or(|addressee| *addressee.0 == *carrier.trunk.as_str())
@@ -284,5 +300,22 @@ fn advice(error: &Error) -> &'static str {
             "; the peer does not accept [sip] cert; if it needs none, set the trunk's --withhold-certificate"
         }
         _ => "",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: the slow group is proposed last, and is agreed on only with a peer that knows no other.
+    #[test]
+    fn the_slow_group_is_the_last_resort() {
+        use NamedGroup::{X448, X25519, secp256r1, secp384r1};
+        let groups = |offered: &[NamedGroup]| -> Vec<_> {
+            quick_provider(offered).kx_groups.iter().map(|group| group.name()).collect()
+        };
+        assert_eq!(groups(&[]), [X25519, secp256r1, secp384r1]);
+        assert_eq!(groups(&[X448, secp384r1]), [X25519, secp256r1, secp384r1]);
+        assert_eq!(groups(&[secp384r1, secp256r1]), [X25519, secp256r1]);
     }
 }
