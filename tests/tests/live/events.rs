@@ -3,8 +3,14 @@
 
 use std::{
     fs::File,
+    io::{self, BufRead, BufReader, Read, Write},
+    net::{TcpListener, TcpStream},
     path::PathBuf,
     process::{Command, Stdio},
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -28,14 +34,13 @@ struct Consumer {
 }
 
 impl Consumer {
-    fn start(lab: &Lab, nodes: &[usize], options: &[&str]) -> Self {
+    fn start(lab: &Lab, nodes: &[usize]) -> Self {
         let dir = &lab.cluster.plan().dir;
         let (file, said) = (dir.join("events.jsonl"), dir.join("events.err"));
         let api = |index: &usize| format!("{}:{API_PORT}", lab.cluster.sip(*index).ip());
         let nodes: Vec<String> = nodes.iter().map(api).collect();
         let child = Command::new(programs().join("tandem"))
             .args(["events", "--from", "oldest", "--format", "json", "--node", &nodes.join(",")])
-            .args(options)
             .arg("--certs")
             .arg(dir.join("certs"))
             .stdin(Stdio::null())
@@ -81,7 +86,7 @@ async fn feeds_are_equal_across_the_loss_of_the_leader() {
     let mut center = Center::start(4, AnswerPolicy::answer_after(100), Shift::Ready).await;
     let leader = center.lab.cluster.leader().await.unwrap();
     let others: Vec<usize> = (0..3).filter(|site| *site != leader).collect();
-    let consumer = Consumer::start(&center.lab, &[leader, others[0], others[1]], &[]);
+    let consumer = Consumer::start(&center.lab, &[leader, others[0], others[1]]);
     let mut calls = Vec::new();
     for site in [leader, others[0], others[1], leader, others[0]] {
         calls.push(center.caller(site).await);
@@ -136,20 +141,42 @@ async fn feeds_are_equal_across_the_loss_of_the_leader() {
     center.end_clean().await;
 }
 
-// Goal: a consumer who has caught up still gets events after more have come at once than a node reads at a time.
+/// Answers the requests of a webhook on one connection, and counts their events.
+fn count_events(stream: &TcpStream, count: &AtomicUsize) -> io::Result<()> {
+    let (mut reader, mut length) = (BufReader::new(stream), 0);
+    while let Some(line) = reader.by_ref().lines().next().transpose()? {
+        if let Some(value) = line.to_lowercase().strip_prefix("content-length: ") {
+            length = value.parse().unwrap();
+        } else if line.is_empty() {
+            let message: Value = serde_json::from_reader(reader.by_ref().take(length))?;
+            count.fetch_add(message["data"]["events"].as_array().unwrap().len(), Relaxed);
+            reader.get_mut().write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")?;
+        }
+    }
+    Ok(())
+}
+
+// Goal: a webhook that has caught up still gets events after more have come at once than a node reads at a time.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_burst_holds_no_consumer_up() {
+async fn a_burst_holds_no_webhook_up() {
     let center = Center::open(Lab::start().await).await;
     let lab = &center.lab;
     hire(lab);
-    let consumer = Consumer::start(lab, &[0], &["--kind", "agent-logged-out"]);
-    for round in 1..=2 {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let count = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&count);
+    std::thread::spawn(move || {
+        // The node connects again after a broken connection.
+        listener.incoming().flatten().for_each(|stream| drop(count_events(&stream, &counted)));
+    });
+    operator(lab, &format!("webhook put crm --url {url} --kind agent-logged-out --from oldest"));
+    for round in 1..=3 {
         operator(lab, "agent login --queue crowd");
         operator(lab, "agent logout --queue crowd");
-        let has_all = async || Ok(consumer.events().len() == round * AGENTS);
-        lab.cluster.until("the consumer has all events", has_all).await.unwrap();
+        let has_all = async || Ok(count.load(Relaxed) >= round * AGENTS);
+        lab.cluster.until("the webhook has all events", has_all).await.unwrap();
     }
-    drop(consumer);
     center.close().await;
 }
 
