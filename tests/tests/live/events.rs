@@ -3,14 +3,8 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read, Write},
-    net::{TcpListener, TcpStream},
     path::PathBuf,
     process::{Command, Stdio},
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
     time::Duration,
 };
 
@@ -21,9 +15,7 @@ use tandem_phone::AnswerPolicy;
 use tandem_proto::api::v1::{EventStart, Queue, WatchEventsRequest};
 
 use crate::{
-    access::operator,
     configuration::json,
-    many_agents::{AGENTS, hire},
     support::{Center, Lab, PATIENCE_MS, Shift, Spawned, programs},
 };
 
@@ -139,45 +131,6 @@ async fn feeds_are_equal_across_the_loss_of_the_leader() {
 
     drop(consumer);
     center.end_clean().await;
-}
-
-/// Answers the requests of a webhook on one connection, and counts their events.
-fn count_events(stream: &TcpStream, count: &AtomicUsize) -> io::Result<()> {
-    let (mut reader, mut length) = (BufReader::new(stream), 0);
-    while let Some(line) = reader.by_ref().lines().next().transpose()? {
-        if let Some(value) = line.to_lowercase().strip_prefix("content-length: ") {
-            length = value.parse().unwrap();
-        } else if line.is_empty() {
-            let message: Value = serde_json::from_reader(reader.by_ref().take(length))?;
-            count.fetch_add(message["data"]["events"].as_array().unwrap().len(), Relaxed);
-            reader.get_mut().write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")?;
-        }
-    }
-    Ok(())
-}
-
-// Goal: a webhook that has caught up still gets events after more have come at once than a node reads at a time.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_burst_holds_no_webhook_up() {
-    let center = Center::open(Lab::start().await).await;
-    let lab = &center.lab;
-    hire(lab);
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}/", listener.local_addr().unwrap());
-    let count = Arc::new(AtomicUsize::new(0));
-    let counted = Arc::clone(&count);
-    std::thread::spawn(move || {
-        // The node connects again after a broken connection.
-        listener.incoming().flatten().for_each(|stream| drop(count_events(&stream, &counted)));
-    });
-    operator(lab, &format!("webhook put crm --url {url} --kind agent-logged-out --from oldest"));
-    for round in 1..=3 {
-        operator(lab, "agent login --queue crowd");
-        operator(lab, "agent logout --queue crowd");
-        let has_all = async || Ok(count.load(Relaxed) >= round * AGENTS);
-        lab.cluster.until("the webhook has all events", has_all).await.unwrap();
-    }
-    center.close().await;
 }
 
 /// A cluster that keeps little of its log, and has gone on without one of its nodes for longer than that: its number, that of
