@@ -15,7 +15,7 @@ use tandem_phone::{World, WorldOptions};
 use super::{
     Release,
     content::{call, two_new_nodes},
-    script::{self, Line},
+    script::{self, Line, SecondNode},
 };
 use crate::support::{Lab, programs};
 
@@ -114,6 +114,9 @@ impl<'a> Shell<'a> {
     }
 
     async fn follow(&mut self, line: &Line<'_>) -> Value {
+        if line.second_node == Some(SecondNode::FreezesBefore) {
+            self.lab.cluster.freeze_node(1).unwrap();
+        }
         let mut answer = Value::Null;
         let is_answered = async || {
             answer = self.run(line.text);
@@ -124,6 +127,9 @@ impl<'a> Shell<'a> {
             Ok(line.until.as_ref().is_none_or(|(at, value)| found(*at) == value))
         };
         self.lab.cluster.until(line.text, is_answered).await.unwrap();
+        if line.second_node == Some(SecondNode::ThawsAfter) {
+            self.lab.cluster.thaw_node(1).unwrap();
+        }
         if let Some((word, at)) = line.binds {
             let value = answer["stdout"][0].pointer(at).unwrap_or_else(|| panic!("{at}: {answer}"));
             self.words.insert(word.to_owned(), value.to_string().replace('"', ""));

@@ -3,7 +3,9 @@
 //! Notes stand behind ` # `, with `; ` between them:
 //! - `fields`: the answer's values differ from run to run, so only its fields and their types count;
 //! - `until /pointer = JSON`: ask again until the answer has this value there (`code` is the exit code);
-//! - `let WORD = /pointer`: later lines get this value of the answer in place of the word.
+//! - `let WORD = /pointer`: later lines get this value of the answer in place of the word;
+//! - `freeze` and `thaw`: the second node is frozen before the one line and until after the other, so that work which
+//!   needs every node is still under way.
 //!
 //! The line `call NUMBER` lets a caller dial that number.
 
@@ -18,6 +20,13 @@ pub(super) struct Line<'a> {
     pub(super) only_fields: bool,
     pub(super) until: Option<(&'a str, Value)>,
     pub(super) binds: Option<(&'a str, &'a str)>,
+    pub(super) second_node: Option<SecondNode>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SecondNode {
+    FreezesBefore,
+    ThawsAfter,
 }
 
 pub(super) fn all(script: &str) -> Vec<Line<'_>> {
@@ -35,6 +44,8 @@ fn line(written: &str) -> Line<'_> {
         let (kind, rest) = note.split_once(' ').unwrap_or((note, ""));
         match (kind, rest.split_once(" = ")) {
             ("fields", None) => line.only_fields = true,
+            ("freeze", None) => line.second_node = Some(SecondNode::FreezesBefore),
+            ("thaw", None) => line.second_node = Some(SecondNode::ThawsAfter),
             ("until", Some((at, value))) => line.until = Some((at, value.parse().unwrap())),
             ("let", Some(binding)) => line.binds = Some(binding),
             _ => panic!("{written}: {note} is no note"),
