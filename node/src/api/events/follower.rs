@@ -185,7 +185,9 @@ impl Follower {
                 return Ok(batch);
             }
             // The shared reading may need this very thread to get further.
-            if let Some(ring) = self.ring.as_mut().filter(|_| batch.caught_up || has_nothing_new) {
+            if let Some(ring) = &mut self.ring
+                && (batch.caught_up || has_nothing_new)
+            {
                 // A shared reading that stands still leaves the consumer to itself.
                 tokio::time::timeout(SIGN_OF_LIFE, ring.changed()).await.ok();
             }

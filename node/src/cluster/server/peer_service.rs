@@ -24,7 +24,7 @@ use crate::{
         members::{leadership, removal, roles},
         status::{followers, links, takes_calls, traces},
         storage::history,
-        tasks::registration,
+        tasks::renewal,
         transport::{Claim, codec, not_leader},
         upgrade,
     },
@@ -155,7 +155,7 @@ impl Peer for PeerService {
             core.wall_clocks.note(NodeId(asked.node), UtcMillis(asked.utc_ms));
         }
         let granted =
-            registration::lease(&core, NodeId(asked.node), Epoch(asked.node_epoch), asked.may_wait)
+            renewal::answer(&core, NodeId(asked.node), Epoch(asked.node_epoch), asked.may_wait)
                 .await
                 .ok_or_else(|| {
                     not_leader(core.leader().filter(|node| *node != core.member.node))

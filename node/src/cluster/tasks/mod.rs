@@ -9,6 +9,7 @@ pub(super) mod leader;
 pub(crate) mod outbound_trunk;
 pub(super) mod raft_exit;
 pub(crate) mod registration;
+pub(super) mod renewal;
 pub(super) mod round_trip_probe;
 pub(super) mod schedules;
 mod wakeups;
