@@ -1,6 +1,7 @@
 //! Sends this node's backups to the storages, and removes old scheduled ones there.
 //!
-//! A backup that is to be sent has an empty file in the folder `.unsent` beside it, so a restart forgets none.
+//! A backup that is to be sent has a mark in the folder `.unsent` beside it, so a restart forgets none. The mark lists the
+//! storages that have got the backup. They do not get it again, also if somebody has deleted it there.
 
 use std::{
     collections::BTreeSet,
@@ -35,12 +36,16 @@ pub(crate) async fn note(core: &Core, backup: &Path, made: Timestamp) -> io::Res
     names.retain(|it| it.takes.backups());
     if !names.is_empty() {
         let name = backup.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let mark = backup.with_file_name(UNSENT).join(BackupId { made, name }.to_string());
+        let mark = mark_of(backup.parent().unwrap_or(backup), &BackupId { made, name });
         tokio::task::spawn_blocking(move || create(&mark).and_then(|_| sync_parent(&mark)))
             .await??;
     }
     names.retain(|it| it.claim.cluster == core.member.cluster);
     Ok(names.iter().map(|settings| settings.name.to_string()).collect())
+}
+
+fn mark_of(folder: &Path, id: &BackupId) -> PathBuf {
+    folder.join(UNSENT).join(id.to_string())
 }
 
 /// The backups that wait, without those that have been removed since.
@@ -110,9 +115,15 @@ async fn send_to_all(
     id: &BackupId,
     folder: &Path,
     keep: usize,
-) -> Sending {
+) -> io::Result<Sending> {
+    let mark = mark_of(folder, id);
+    let mut sent_to = tokio::fs::read_to_string(&mark).await?;
     let mut worst = Sending::Done;
     for settings in storages(core).into_iter().filter(|settings| settings.takes.backups()) {
+        let line = format!("{}\n", settings.claim.storage);
+        if sent_to.contains(&line) {
+            continue;
+        }
         let Ok(link) = recordings.link(core, settings.claim.storage) else {
             worst = Sending::Failed;
             continue;
@@ -121,9 +132,14 @@ async fn send_to_all(
             Status::unavailable(format!("the backup {id} is not sent: {}", status.message()))
         });
         link.note(Activity::Backups, &done);
-        worst = worst.max(done.unwrap_or(Sending::Failed));
+        let sending = done.unwrap_or(Sending::Failed);
+        if sending == Sending::Done {
+            sent_to += &line;
+            tokio::fs::write(&mark, &sent_to).await?;
+        }
+        worst = worst.max(sending);
     }
-    worst
+    Ok(worst)
 }
 
 /// Sends the backups that wait, the newest first, until one is done or fails. False when the next try should wait.
@@ -136,9 +152,9 @@ async fn send_newest(
     let own = folder.clone();
     let waiting = tokio::task::spawn_blocking(move || unsent(&own)).await??;
     for id in waiting.iter().rev() {
-        match send_to_all(core, recordings, id, &folder, keep).await {
+        match send_to_all(core, recordings, id, &folder, keep).await? {
             Sending::Done => {
-                tokio::fs::remove_file(folder.join(UNSENT).join(id.to_string())).await?;
+                tokio::fs::remove_file(mark_of(&folder, id)).await?;
                 return Ok(true);
             }
             Sending::PutOff => {}
