@@ -406,6 +406,13 @@ fn found(
     if let Some(warning) = missing_key(&stopped.machine.0, &config) {
         output::say(&format!("\nwarning: {warning}"));
     }
+    for storage in stopped.machine.0.storages().iter() {
+        let name = &storage.settings.name;
+        output::say(&format!(
+            "\nnote: the new cluster only reads the storage {name}. If the old cluster is gone for good, run \
+             `tandem storage put {name} --take-over` once the node has started."
+        ));
+    }
     let later = calls_of.map(open).transpose()?.map(|later| later.take_machine().0.0);
     if !founding.yes {
         output::confirm()?;
