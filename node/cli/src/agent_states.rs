@@ -1,4 +1,4 @@
-//! Changes the state of one agent, or of all agents of a site or queue.
+//! Changes the state of one agent, or of all agents of a site, queue or tenant.
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 use serde::Serialize;
@@ -21,8 +21,11 @@ use super::{
 #[group(required = true, multiple = true)]
 pub(super) struct Who {
     /// Name of the agent.
-    #[arg(conflicts_with_all = ["site", "queue", "if_reason"])]
+    #[arg(conflicts_with_all = ["all", "site", "queue", "if_reason"])]
     name: Option<String>,
+    /// In place of a name: all agents of the tenant.
+    #[arg(long, conflicts_with_all = ["site", "queue"])]
+    all: bool,
     /// In place of a name: all agents of this site.
     #[arg(long)]
     site: Option<String>,

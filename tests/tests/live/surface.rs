@@ -490,6 +490,8 @@ async fn many_agents_change_at_once() {
         ("agent not-ready --site lon --reason meeting", r#"["bob"]"#),
         ("agent not-ready --if-reason meeting --reason drill", r#"["bob"]"#),
         ("agent ready --if-reason drill", r#"["bob"]"#),
+        ("agent logout --all", r#"["amy","bob","cat"]"#),
+        ("agent login --all", r#"["amy","bob","cat"]"#),
         ("agent logout --site lon --queue sales", r#"["amy"]"#),
     ] {
         assert_eq!(tandem(words)["agents"].to_string(), changed, "{words}");
