@@ -34,16 +34,29 @@ pub(super) struct Kept {
     pub(super) recordings: BTreeMap<String, api::Recording>,
 }
 
+/// True for a caller, and for an agent whose outgoing call has connected.
+fn has_begun_its_call(leg: &Leg) -> bool {
+    match leg.party {
+        Party::Caller { .. } => true,
+        Party::AgentCallingOut => !leg.voices.is_empty(),
+        Party::AgentTransferring | Party::Called => false,
+    }
+}
+
+/// What is wrong with the way in which a leg has ended. No other leg is needed for that, so it is known at once.
+pub(super) fn wrong_end(leg: &Leg) -> Option<String> {
+    match &leg.end {
+        EndCause::WorldStopped => Some(format!("{}: it was never ended", name(leg))),
+        EndCause::HungUpHere | EndCause::CancelledHere => None,
+        end => has_begun_its_call(leg).then(|| format!("{}: it was ended by {end:?}", name(leg))),
+    }
+}
+
 /// Nobody but the caller ends a call, and both sides hear each other until then.
 pub(super) fn phones(legs: &[Leg], problems: &mut Vec<String>) -> Counts {
     let by_tag: BTreeMap<SenderTag, &Leg> = legs.iter().map(|leg| (leg.tag, leg)).collect();
     let mut counts = Counts::default();
     for leg in legs {
-        let mut complain = |what: String| problems.push(format!("{}: {what}", name(leg)));
-        if leg.end == EndCause::WorldStopped {
-            complain("it was never ended".to_owned());
-            continue;
-        }
         match leg.party {
             Party::Caller { .. } => {
                 counts.callers += 1;
@@ -51,17 +64,18 @@ pub(super) fn phones(legs: &[Leg], problems: &mut Vec<String>) -> Counts {
             }
             Party::AgentCallingOut => {
                 counts.calls_out += 1;
-                if leg.voices.is_empty() {
-                    counts.calls_out_failed += 1;
-                    continue;
-                }
+                counts.calls_out_failed += usize::from(leg.voices.is_empty());
             }
-            Party::AgentTransferring | Party::Called => continue,
+            Party::AgentTransferring | Party::Called => {}
         }
-        if !matches!(leg.end, EndCause::HungUpHere | EndCause::CancelledHere) {
-            complain(format!("it was ended by {:?}", leg.end));
+        if let Some(problem) = wrong_end(leg) {
+            problems.push(problem);
             continue;
         }
+        if !has_begun_its_call(leg) {
+            continue;
+        }
+        let mut complain = |what: String| problems.push(format!("{}: {what}", name(leg)));
         for (index, voice) in leg.voices.iter().enumerate() {
             let other = by_tag.get(&voice.tag);
             if other.is_some_and(|other| other.party == Party::AgentTransferring) {

@@ -17,6 +17,7 @@ mod watch;
 
 use std::{
     env, fs,
+    io::Write,
     path::Path,
     process::{ExitCode, Stdio},
     sync::{
@@ -98,7 +99,6 @@ fn start(options: &Options) -> Result<Outcome> {
     write(&folder.file("report.svg"), &seen.picture())?;
     write(&folder.file("problems.txt"), &seen.problems.join("\n"))?;
     write(&folder.file("samples.json"), &serde_json::to_string(&seen.samples)?)?;
-    write(&folder.file("legs.json"), &serde_json::to_string(&seen.legs)?)?;
     println!("{text}\nreport  {}", folder.file("report.md").display());
     Ok(if seen.problems.is_empty() { Outcome::Held } else { Outcome::Violated })
 }
@@ -114,7 +114,7 @@ async fn run<'a>(options: &'a Options, mut cluster: LocalCluster, wan: &Wan) -> 
     cluster.found().await?;
     let token = center::furnish(&cluster, options)?;
     eprintln!("the phones register, and their agents log in");
-    let mut people = People::start().await?;
+    let mut people = People::start(&cluster.plan().dir).await?;
     center::log_in(&cluster, options)?;
     for tenant in 0..options.tenants {
         let nodes = (0..CITIES.len())
@@ -196,8 +196,9 @@ struct People {
 }
 
 impl People {
-    /// Returns when all phones are registered.
-    async fn start() -> Result<Self> {
+    /// Returns when all phones are registered. Each leg is written to `dir` when it ends, so that a run which is broken
+    /// off can be examined too.
+    async fn start(dir: &Path) -> Result<Self> {
         let mut people = Self {
             cities: JoinSet::new(),
             inputs: Vec::new(),
@@ -219,10 +220,16 @@ impl People {
                 .next_line()
                 .await?
                 .with_context(|| format!("the phones of {name} have not registered"))?;
+            let mut file = fs::File::create(dir.join(format!("legs-{name}.jsonl")))?;
             people.cities.spawn(async move {
                 let mut legs = Vec::new();
                 while let Some(line) = lines.next_line().await? {
-                    legs.push(serde_json::from_str(&line)?);
+                    file.write_all(format!("{line}\n").as_bytes())?;
+                    let leg = serde_json::from_str(&line)?;
+                    if let Some(problem) = judge::wrong_end(&leg) {
+                        eprintln!("         {problem}");
+                    }
+                    legs.push(leg);
                 }
                 ensure!(child.wait().await?.success(), "the phones of {name} have failed");
                 Ok(legs)
