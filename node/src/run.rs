@@ -38,7 +38,7 @@ use crate::{
         transport::{MESSAGE_BYTES_MAX, Peers},
     },
     drills::{self, Drills},
-    edge::{Driver, Sockets, ask::Asker},
+    edge::{Driver, Sockets, Threads, ask::Asker},
     exit::{Exit, port_error},
     incoming::{incoming, visitors},
     keys,
@@ -95,15 +95,16 @@ where
     let runtime = start(&mut Builder::new_multi_thread())?;
     // The tasks of calls hand each message to each other. On one thread, that wakes no other.
     let calls = start(Builder::new_multi_thread().worker_threads(1).thread_name("calls"))?;
-    let ended = runtime.block_on(serve(
-        Arc::new(config),
-        file.to_owned(),
-        console,
-        calls.handle().clone(),
-        beside,
-    ));
+    let half = std::thread::available_parallelism().map_or(1, |cores| cores.get().div_ceil(2));
+    let connections =
+        start(Builder::new_multi_thread().worker_threads(half).thread_name("connections"))?;
+    let threads =
+        Threads { calls: calls.handle().clone(), connections: connections.handle().clone() };
+    let ended =
+        runtime.block_on(serve(Arc::new(config), file.to_owned(), console, threads, beside));
     // Whatever still waits for a network must not hold the process.
     calls.shutdown_timeout(Duration::from_secs(1));
+    connections.shutdown_timeout(Duration::from_secs(1));
     runtime.shutdown_timeout(Duration::from_secs(1));
     ended
 }
@@ -131,7 +132,7 @@ async fn serve<F>(
     config: Arc<Config>,
     file: PathBuf,
     console: ConsoleFiles,
-    thread: Handle,
+    threads: Threads,
     beside: impl FnOnce(Arc<Membership>) -> F,
 ) -> Result<(), Exit>
 where
@@ -147,7 +148,7 @@ where
     let api = listen("[api] listen", config.api.listen)?;
     let outbound = outbound::Client::new(&config)?;
     let asker = Asker::new(&config, outbound.clone(), key.clone());
-    let sockets = Sockets::bind(&config, &thread, tls.clone(), asker)?;
+    let sockets = Sockets::bind(&config, &threads, tls.clone(), asker)?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.clone())?;
     let web = web::Server::bind(&config)?;
@@ -191,7 +192,7 @@ where
         (Arc::clone(&recordings), reports),
         settings,
         sockets,
-        thread,
+        threads.calls,
     );
     membership.run_vital("the part that serves calls", calls);
     tokio::spawn(supervisor::tell(Arc::clone(&membership)));

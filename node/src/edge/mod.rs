@@ -51,26 +51,37 @@ pub struct Sockets {
     names: dns::Memory,
 }
 
+/// Where SIP is served.
+#[derive(Debug, Clone)]
+pub struct Threads {
+    /// The one thread of call control.
+    pub calls: tokio::runtime::Handle,
+    /// The threads of TCP and TLS. The phones of a lost site all connect at once, and their handshakes must not stand
+    /// in line with calls, heartbeats and the renewals of leases.
+    pub connections: tokio::runtime::Handle,
+}
+
 impl Sockets {
-    /// Opens the sockets of `[sip]`. Datagrams are read on the `thread` of calls. Connections stay on the present
-    /// runtime, where their handshakes delay no call.
+    /// Opens the sockets of `[sip]`. Datagrams are read on the thread of calls.
     ///
     /// # Errors
     /// The error names the setting.
     pub fn bind(
         config: &crate::node_config::Config,
-        thread: &tokio::runtime::Handle,
+        threads: &Threads,
         cluster: tandem_common::tls::Credentials,
         asker: ask::Asker,
     ) -> Result<Self, crate::exit::Exit> {
         let udp = {
-            let _there = thread.enter();
+            let _there = threads.calls.enter();
             UdpEdge::bind(&config.sip.udp)?
         };
+        let tls = SipTls::new(config, cluster)?;
+        let _there = threads.connections.enter();
         Ok(Self {
             asker,
             udp,
-            tcp: TcpEdge::bind(&config.sip, SipTls::new(config, cluster)?)?,
+            tcp: TcpEdge::bind(&config.sip, tls)?,
             name_servers: config.sip.name_servers.clone(),
             names: dns::Memory::default(),
         })
