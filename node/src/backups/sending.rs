@@ -135,9 +135,12 @@ async fn send_to_all(
         let sending = done.unwrap_or(Sending::Failed);
         if sending == Sending::Done {
             sent_to += &line;
-            tokio::fs::write(&mark, &sent_to).await?;
         }
         worst = worst.max(sending);
+    }
+    // Written last, so that a full disk keeps the backup from no storage.
+    if worst != Sending::Done {
+        tokio::fs::write(&mark, &sent_to).await?;
     }
     Ok(worst)
 }
