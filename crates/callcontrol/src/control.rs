@@ -552,6 +552,7 @@ impl CallControl {
         for leg in self.legs.values_mut().filter(|leg| leg.sip.connection == Some(connection)) {
             leg.sip.connection = None;
         }
+        self.core.speakers.connection_closed(connection);
         self.core.sip.handle_connection_closed(now.instant, connection);
         self.core.trunks.connection_closed(now, connection);
         self.registrar.connection_closed(&mut self.core, connection);

@@ -29,6 +29,9 @@ impl CallControl {
     /// A request over its source's rate is refused without a transaction, so that a flood takes no room from others. A copy of
     /// one that was let in is not counted: it gets the answer of the first.
     pub(crate) fn received(&mut self, now: Now, source: &Flow, message: Message) {
+        if let Message::Request(request) = &message {
+            self.core.speakers.hear(source, request);
+        }
         let message = match message {
             Message::Request(request) if self.is_over_rate(now, source, &request) => {
                 let method = request.method.clone();

@@ -31,6 +31,7 @@ mod registrar;
 mod removals;
 mod replies;
 pub mod settings;
+mod speakers;
 pub mod test_calls;
 mod timers;
 mod trunks;

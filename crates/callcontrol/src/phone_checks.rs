@@ -136,6 +136,7 @@ impl Core {
             Request::new(Method::Options, target, from, to, CallId::random(&mut self.prng), 1);
         let (at, transport) = phone_address(peer, self.settings.udp);
         let hop = self.hop(sip_transport(transport), at, None);
+        let hop = self.speakers.only_to_registered(&peer.contact_uri, hop);
         match self.sip.send_request(now.instant, options, &hop, NO_OWNER) {
             Ok(client_tx) => Some((client_tx, hop)),
             Err(error) => {

@@ -267,6 +267,7 @@ mod tests {
             let transmit = Transmit {
                 flow,
                 reconnect: None,
+                reuse: tandem_sip::transaction::Reuse::Any,
                 addressee: None,
                 bytes: message.to_bytes(),
                 transaction: None,

@@ -17,7 +17,7 @@ use socket2::{SockRef, TcpKeepalive};
 use tandem_callcontrol::io::{Finding, Input, TlsPeer};
 use tandem_sip::{
     message::{KeepAliveRole, StreamFramer, StreamItem},
-    transaction::{Addressee, ConnectionId, Flow, TransactionId, Transmit, Transport},
+    transaction::{Addressee, ConnectionId, Flow, Reuse, TransactionId, Transmit, Transport},
 };
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
@@ -208,6 +208,9 @@ impl Table {
     ) -> Option<ConnectionId> {
         let fits = |id: &&ConnectionId| {
             let Some(connection) = open.by_id.get(id) else { return false };
+            if transmit.reuse == Reuse::OursOnly && connection.route.opener == Opener::Peer {
+                return false;
+            }
             match (&transmit.addressee, &connection.addressee, &self.tls) {
                 (Some(wanted), Some(own), Some(tls)) => tls.are_alike(wanted, own),
                 // A peer that has shown one trunk's certificate gets no requests for another.

@@ -21,8 +21,7 @@ use tandem_sip::{
 };
 
 use super::{
-    CancelledFor, Ending, Leg, Stage,
-    admission::sip_transport,
+    CancelledFor, Ending, Leg, PhoneAt, Stage,
     reinvite::take_peer,
     ring::{hop_of, phone_address},
 };
@@ -144,10 +143,9 @@ impl Core {
         }
         let mut invites = vec![(None, self.invite_skeleton(leg, invitation), hop_of(self, leg))];
         for phone in leg.view.iter().flat_map(|view| &view.other_phones) {
-            let (peer, transport) = phone_address(phone, self.settings.udp);
-            let invite = self.invite_to(leg, invitation, phone, transport);
-            let hop = self.hop(sip_transport(transport), peer, None);
-            invites.push((Some(&phone.contact_uri), invite, hop));
+            let at = PhoneAt::of(phone, self.settings.udp);
+            let invite = self.invite_to(leg, invitation, phone, at.transport);
+            invites.push((Some(&phone.contact_uri), invite, self.hop_to(&at)));
         }
         let mut waiting = Vec::new();
         for (other_contact, invite, hop) in invites {

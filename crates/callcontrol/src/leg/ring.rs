@@ -577,13 +577,13 @@ pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
     let newest = leg.view.as_ref().and_then(|view| view.home.as_ref()?.phone.as_ref());
     let contact = match registered.or(newest.map(|phone| &phone.contact_uri)) {
-        Some(uri) => Uri::parse(uri).ok().and_then(|uri| address_of(&uri)),
+        Some(uri) => Uri::parse(uri).ok(),
         // The phone has dialled this call, and its registration has ended with its node.
-        None if leg.kind.is_a_phones() => {
-            leg.sip.dialog.as_ref().and_then(|it| address_of(it.next_hop()))
-        }
+        None if leg.kind.is_a_phones() => leg.sip.dialog.as_ref().map(|it| it.next_hop().clone()),
         None => None,
     };
+    let Some(contact) = contact else { return hop };
     let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();
-    Hop { reconnect: contact.filter(is_itself), ..hop }
+    let hop = Hop { reconnect: address_of(&contact).filter(is_itself), ..hop };
+    if leg.kind.is_a_phones() { core.speakers.only_to(&contact, hop) } else { hop }
 }

@@ -22,7 +22,7 @@ use crate::{
 };
 
 impl PhoneAt {
-    fn of(phone: &PhoneTarget, fallback: std::net::SocketAddr) -> Self {
+    pub(super) fn of(phone: &PhoneTarget, fallback: std::net::SocketAddr) -> Self {
         let (peer, transport) = phone_address(phone, fallback);
         Self { peer, transport, contact_uri: phone.contact_uri.clone() }
     }
@@ -206,7 +206,8 @@ impl Core {
     }
 
     pub(super) fn hop_to(&self, at: &PhoneAt) -> Hop {
-        self.hop(sip_transport(at.transport), at.peer, None)
+        let hop = self.hop(sip_transport(at.transport), at.peer, None);
+        self.speakers.only_to_registered(&at.contact_uri, hop)
     }
 }
 

@@ -177,3 +177,48 @@ fn a_connected_phone_dies() {
         assert_eq!([1, 2, 3].iter().map(noted).sum::<usize>(), 1);
     }
 }
+
+// Goal: the port of a phone's lost connection goes to another phone of the office. That one gets no request of the call, so
+// its 481 ends nothing. A phone behind a NAT keeps its call by its audio, and one that listens is asked there.
+#[test]
+fn another_phone_gets_the_port_of_a_lost_connection() {
+    for is_behind_nat in [false, true] {
+        let mut world = World::center(6, Net::clean());
+        world.add_caller("carol", 1);
+        world.add_agent("amy", 2);
+        let listens_at = world.see("amy").addr;
+        let private = ([192, 168, 1, 7], 5060).into();
+        world.ua("amy").inner = Some(if is_behind_nat { private } else { listens_at });
+        world.ua("amy").addr.set_port(48_698);
+        let source = world.see("amy").addr;
+        let amy = world.uas.iter().position(|ua| ua.name == "amy").unwrap();
+        world.connect(amy, 2);
+        world.unbind_phone("amy");
+        world.bind_phone("amy", 2);
+        world.ua("carol").invite(NUMBER);
+        world.run(1);
+        // Its REGISTER would have named it on this connection.
+        world.ua("amy").invite("nobody");
+        world.expect(10_000, "they talk", |w| w.connected() == 1 && w.see("carol").is_up());
+        world.run(2_000);
+
+        world.add_agent("bob", 1);
+        let bob = world.uas.iter().position(|ua| ua.name == "bob").unwrap();
+        (world.ua("amy").addr, world.ua("amy").listens) = (listens_at, !is_behind_nat);
+        world.ua("bob").addr = source;
+        for node in [1, 3] {
+            world.connect(bob, node);
+            if is_behind_nat {
+                world.ua("bob").invite("nobody");
+                world.run(100);
+            }
+        }
+        world.crash_node(2, true);
+        world.run(20_000);
+        let requests = || world.see("amy").calls.iter().flat_map(|call| &call.requests);
+        let is_asked = requests().any(|(_, method, _)| method == "INVITE");
+        let noted = |node: &u64| world.noted(*node, |note| matches!(note, Note::PeerForgot { .. }));
+        assert_eq!([1, 3].iter().map(noted).sum::<usize>(), 0, "{is_behind_nat}");
+        assert_eq!((world.connected(), is_asked), (1, !is_behind_nat), "{}", world.describe());
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::build::{ack_for_failure, build_cancel};
 use super::client::{self, Client};
-use super::flow::{Addressee, ConnectionId, Flow, Hop};
+use super::flow::{Addressee, ConnectionId, Flow, Hop, Reuse};
 use super::invite_client::{self, InviteClient};
 use super::key::ClientKey;
 use super::layer::{RunningTimers, TransactionLayer};
@@ -35,6 +35,7 @@ struct ClientEntry {
     owner: Owner,
     flow: Flow,
     reconnect: Option<SocketAddr>,
+    reuse: Reuse,
     passes_gate: bool,
     addressee: Option<Addressee>,
     /// `None` after the final response: from then on the transaction only absorbs copies.
@@ -91,6 +92,7 @@ struct NewClient {
     bytes: Bytes,
     flow: Flow,
     reconnect: Option<SocketAddr>,
+    reuse: Reuse,
     passes_gate: bool,
     addressee: Option<Addressee>,
     owner: Owner,
@@ -199,6 +201,7 @@ impl TransactionLayer {
             bytes,
             flow: hop.flow,
             reconnect: hop.reconnect,
+            reuse: hop.reuse,
             passes_gate: hop.passes_gate,
             addressee: hop.addressee.clone(),
             owner,
@@ -255,6 +258,7 @@ impl TransactionLayer {
         self.transmit(Transmit {
             flow,
             reconnect: hop.reconnect,
+            reuse: hop.reuse,
             addressee,
             bytes,
             transaction: None,
@@ -380,6 +384,7 @@ impl TransactionLayer {
             bytes,
             flow,
             reconnect,
+            reuse: hop.reuse,
             passes_gate: hop.passes_gate,
             addressee: hop.addressee.clone(),
             owner,
@@ -416,6 +421,7 @@ impl TransactionLayer {
             owner: new.owner,
             flow: new.flow,
             reconnect: new.reconnect,
+            reuse: new.reuse,
             passes_gate: new.passes_gate,
             addressee: new.addressee,
             request: Some(Box::new(Unanswered {
@@ -533,10 +539,11 @@ impl TransactionLayer {
                 entry.request.as_ref().map(|request| request.bytes.clone())
             }
         };
-        let (flow, reconnect, addressee) = (entry.flow, entry.reconnect, entry.addressee.clone());
+        let ClientEntry { flow, reconnect, reuse, .. } = **entry;
+        let addressee = entry.addressee.clone();
         let transaction = Some(TransactionId::Client(tx));
         if let Some(bytes) = bytes {
-            self.transmit(Transmit { flow, reconnect, addressee, bytes, transaction });
+            self.transmit(Transmit { flow, reconnect, reuse, addressee, bytes, transaction });
         }
     }
 
@@ -570,9 +577,10 @@ impl TransactionLayer {
         let Some(request) = entry.request.as_ref() else { return };
         entry.cancel = CancelState::Sent;
         let cancel = build_cancel(&request.skeleton, reasons);
+        let (reconnect, reuse) = (entry.reconnect, entry.reuse);
         let (passes_gate, addressee, owner) =
             (entry.passes_gate, entry.addressee.clone(), entry.owner);
-        let hop = Hop { passes_gate, addressee, ..Hop::from_flow(entry.flow) };
+        let hop = Hop { reconnect, reuse, passes_gate, addressee, ..Hop::from_flow(entry.flow) };
         let actions = machine.step(invite_client::Input::CancelSent, &self.config.timers);
         self.run_client(now, tx, actions, None);
         // The table may be full, or the core may have sent a CANCEL with this branch by itself: then the

@@ -81,6 +81,15 @@ impl Flow {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Addressee(pub Arc<str>);
 
+/// Which open connections may carry a message that names none, or whose own is gone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reuse {
+    /// Any with the peer's address.
+    Any,
+    /// Only one that we have opened. Whoever has connected from the peer's address may be somebody else.
+    OursOnly,
+}
+
 /// Where a request goes and what its Via says about us.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hop {
@@ -91,6 +100,7 @@ pub struct Hop {
     pub sent_by_port: Option<u16>,
     /// Where the peer takes a new connection when the stream's connection is gone.
     pub reconnect: Option<SocketAddr>,
+    pub reuse: Reuse,
     /// Its requests leave although the gate is held, and outlive a fencing. For emergency calls.
     pub passes_gate: bool,
     pub addressee: Option<Addressee>,
@@ -104,6 +114,7 @@ impl Hop {
             sent_by_host: Host::from_address(flow.local.ip()),
             sent_by_port: Some(flow.local.port()),
             reconnect: None,
+            reuse: Reuse::Any,
             passes_gate: false,
             addressee: None,
         }

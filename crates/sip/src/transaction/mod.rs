@@ -33,8 +33,8 @@ mod timers;
 
 pub use build::build_cancel;
 pub use flow::{
-    Addressee, ConnectionId, Flow, Hop, ReplyRoute, SymmetricResponses, Transport, fits_datagram,
-    fresh_branch, is_behind_nat,
+    Addressee, ConnectionId, Flow, Hop, ReplyRoute, Reuse, SymmetricResponses, Transport,
+    fits_datagram, fresh_branch, is_behind_nat,
 };
 pub use layer::{LayerConfig, TransactionLayer};
 pub use output::{

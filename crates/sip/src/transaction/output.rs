@@ -1,6 +1,6 @@
 //! The layer's inputs and outputs other than messages: identifiers, events, transmissions, errors.
 
-use super::flow::{Addressee, Flow, ReplyRoute};
+use super::flow::{Addressee, Flow, ReplyRoute, Reuse};
 use crate::message::{Request, Response};
 use crate::text::SipText;
 use bytes::Bytes;
@@ -54,6 +54,7 @@ pub struct Transmit {
     pub flow: Flow,
     /// For a message on a stream whose connection is gone: open one to this address.
     pub reconnect: Option<SocketAddr>,
+    pub reuse: Reuse,
     pub addressee: Option<Addressee>,
     /// The message.
     pub bytes: Bytes,
@@ -67,6 +68,7 @@ impl Transmit {
         Self {
             flow: route.flow,
             reconnect: route.reconnect,
+            reuse: Reuse::Any,
             addressee: None,
             bytes,
             transaction: tx,

@@ -41,7 +41,7 @@ impl Core {
             return self.on_cancel(&key, &request);
         }
         if request.to.tag().is_some() {
-            match self.leg_of(&request) {
+            match self.leg_of(&request, flow) {
                 Some(leg) => self.on_request_within(leg, flow, key, request),
                 None => self.answer(&key, &request, 481, "Call/Transaction Does Not Exist"),
             }
@@ -60,10 +60,11 @@ impl Core {
         }
     }
 
-    /// The leg whose dialog a request names.
-    pub(crate) fn leg_of(&self, request: &Received) -> Option<LegId> {
+    /// The leg whose dialog a request names. No phone knows the calls of another.
+    pub(crate) fn leg_of(&self, request: &Received, flow: Flow) -> Option<LegId> {
         let id = *self.by_local_tag.get(request.to.tag()?)?;
-        let owns = self.legs.get(&id)?.dialog.as_ref().is_some_and(|dialog| dialog.owns(request));
+        let leg = self.legs.get(&id).filter(|leg| leg.endpoint == flow.endpoint)?;
+        let owns = leg.dialog.as_ref().is_some_and(|dialog| dialog.owns(request));
         owns.then_some(id)
     }
 

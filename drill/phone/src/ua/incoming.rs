@@ -315,7 +315,7 @@ impl Core {
 
     /// An ACK to a 2xx.
     pub(crate) fn on_ack(&mut self, request: &Received, flow: Flow) {
-        let Some(id) = self.leg_of(request) else { return };
+        let Some(id) = self.leg_of(request, flow) else { return };
         let now = self.now;
         let Some(leg) = self.legs.get_mut(&id) else { return };
         let fits = |pending: &mut PendingAck| pending.cseq == request.cseq.number;

@@ -355,6 +355,8 @@ struct Conn {
     node: u64,
     ua: usize,
     open: bool,
+    /// The node has opened it, and not the user agent.
+    is_nodes: bool,
 }
 
 #[expect(clippy::disallowed_methods, reason = "an Instant has no other beginning")]

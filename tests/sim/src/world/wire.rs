@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use tandem_callcontrol::io::Input;
-use tandem_sip::transaction::{ConnectionId, Flow, TransactionId, Transmit, Transport};
+use tandem_sip::transaction::{ConnectionId, Flow, Reuse, TransactionId, Transmit, Transport};
 
 use super::{Conn, Ev, NodeInput, World, carrier, checks, net::Net, node, ua::Ua};
 
@@ -84,9 +84,13 @@ impl World {
 
     /// Opens a stream from a user agent to a node.
     pub fn connect(&mut self, ua: usize, node: u64) -> u64 {
-        let conn = self.next_conn;
+        self.open(Conn { node, ua, open: true, is_nodes: false })
+    }
+
+    fn open(&mut self, opened: Conn) -> u64 {
+        let (conn, ua) = (self.next_conn, opened.ua);
         self.next_conn += 1;
-        self.conns.insert(conn, Conn { node, ua, open: true });
+        self.conns.insert(conn, opened);
         self.uas[ua].conn = Some(conn);
         self.uas[ua].tcp = true;
         conn
@@ -153,16 +157,19 @@ impl World {
         }
         let wanted = flow.connection.map(|ConnectionId(id)| id);
         let by_id = wanted.filter(|id| self.conns.get(id).is_some_and(|conn| conn.open));
-        let remote = flow.remote;
-        let by_remote = self
-            .conns
-            .iter()
-            .find(|(_, conn)| conn.open && conn.node == node && self.uas[conn.ua].addr == remote)
-            .map(|(id, _)| *id);
+        let at = |to: SocketAddr| {
+            let fits = |conn: &Conn| {
+                let may_reuse = transmit.reuse == Reuse::Any || conn.is_nodes;
+                conn.open && conn.node == node && self.uas[conn.ua].addr == to && may_reuse
+            };
+            self.conns.iter().find(|(_, conn)| fits(conn)).map(|(id, _)| *id)
+        };
+        let by_remote = at(flow.remote).or_else(|| at(transmit.reconnect?));
         let listens =
             |ua: &super::ua::Ua| ua.alive && ua.listens && Some(ua.addr) == transmit.reconnect;
         let listener = self.uas.iter().position(listens);
-        match by_id.or(by_remote).or_else(|| Some(self.connect(listener?, node))) {
+        let new = listener.map(|ua| Conn { node, ua, open: true, is_nodes: true });
+        match by_id.or(by_remote).or_else(|| Some(self.open(new?))) {
             Some(conn) => {
                 let bytes = transmit.bytes.to_vec();
                 self.at(3, Ev::Stream { conn, to_node: false, bytes });
