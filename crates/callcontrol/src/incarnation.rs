@@ -15,7 +15,7 @@ use crate::{
     core::{Core, TicketUse},
     io::{Grant, NoOutcome, Note, Now, Output, Side},
     leg::Cancelled,
-    limits::{FACT_WITHIN, LEG_IDS_BLOCK, LEG_IDS_LOW},
+    limits::{ADMITS_AFTER_LEASE, FACT_WITHIN, LEG_IDS_BLOCK, LEG_IDS_LOW},
     phone_checks::PhoneChecks,
 };
 
@@ -115,6 +115,13 @@ impl Core {
     /// True while this node may originate requests and make decisions.
     pub(crate) fn may_act(&self, now: Now) -> bool {
         self.incarnation.is_some() && self.lease.is_some_and(|until| now.instant < until)
+    }
+
+    /// True while this node asks the log to admit new callers. That is safe without a lease, because the log refuses the calls of
+    /// an epoch that has ended.
+    pub(crate) fn may_admit(&self, now: Now) -> bool {
+        let is_recent = |until| now.instant < until + ADMITS_AFTER_LEASE;
+        self.incarnation.is_some() && self.lease.is_some_and(is_recent)
     }
 
     /// This node's current epoch.

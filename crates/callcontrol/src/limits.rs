@@ -46,6 +46,11 @@ pub const UNOWNED_AT_ONCE: usize = 50;
 /// Time to admit a caller.
 /// At the limit: 503.
 pub const ADMIT_WITHIN: Duration = Duration::from_millis(4_000);
+/// How long after its lease has run out a node still asks the log to admit new callers.
+/// At the limit: 503 at once.
+///
+/// An election or a busy leader can end the leases of all nodes together. The carrier would then have no node to turn to.
+pub const ADMITS_AFTER_LEASE: Duration = Duration::from_secs(2);
 /// Time to replicate a registration.
 /// At the limit: 503.
 pub const REGISTER_WITHIN: Duration = Duration::from_millis(4_000);

@@ -97,7 +97,7 @@ impl CallControl {
             SiteState::Open | SiteState::Draining => true,
             SiteState::Closed => false,
         };
-        if !core.may_act(now) || !takes_calls {
+        if !core.may_admit(now) || !takes_calls {
             core.note_unserved(kind, &request);
             return core.refuse_busy(now, server_tx, "no lease, or the site is closed");
         }

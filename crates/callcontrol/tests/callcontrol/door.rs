@@ -251,6 +251,28 @@ fn an_admission_that_nobody_hears_of() {
     }
 }
 
+// Goal: a caller who comes just after the lease has run out is taken in when the majority is back in time. Later ones are
+// refused at once, so that their carrier tries another site.
+#[test]
+fn a_short_lapse_of_the_lease_refuses_nobody() {
+    for (lapsed_ms, status) in [(1_300, 200), (2_100, 503)] {
+        let mut world = world(7);
+        let lapses = |w: &World| w.noted(1, |note| matches!(note, Note::Held));
+        let before = lapses(&world);
+        world.quorum = false;
+        world.expect(5_000, "the lease runs out", |w| lapses(w) > before);
+        world.run(lapsed_ms);
+        world.ua("carol").invite(NUMBER);
+        world.run(200);
+        world.heal();
+        world.run(2_000);
+        assert_eq!(world.see("carol").call().status, Some(status), "{lapsed_ms}");
+        world.ua("carol").hang_up();
+        world.run(80_000);
+        assert_at_rest(&world);
+    }
+}
+
 // Goal: whom the log takes in after they were answered 503 is ended as turned away, and nobody's phone
 // rings for them; the next try is a call like any other.
 #[test]
