@@ -38,6 +38,10 @@ const LEADING_CHECKS: u32 = 30;
 /// A leader that has given way loses its priority for this long. A slow one looks healthy again as soon as it follows,
 /// and a link that has failed may fail again.
 const NOT_PREFERRED_FOR: Duration = Duration::from_secs(600);
+/// A leader that has given way within this time is patient with its own lateness.
+const PATIENT_FOR: Duration = Duration::from_secs(3_600);
+/// It then leads for this many checks before its lateness counts.
+const PATIENT_CHECKS: u32 = 600;
 /// Pause between two warnings about free space.
 const WARN_EVERY: Duration = Duration::from_secs(600);
 
@@ -90,8 +94,9 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
             continue;
         }
         let is_slow = slow_checks >= SLOW_CHECKS;
+        let judged = judged(health, gave_way.map(|at| at.elapsed()), leading_checks);
         let leads_better = |other: &Health| {
-            (is_slow && health.yields_to(other) || other.is_preferred_to(&health))
+            (is_slow && judged.yields_to(other) || other.is_preferred_to(&health))
                 && !health.reaches_more_than(other)
         };
         let Some(to) = leadership::healthier(&core, leads_better) else { continue };
@@ -107,6 +112,18 @@ pub(crate) async fn run(core: Arc<Core>, data_dir: std::path::PathBuf) {
         }
         hand_over(&core, to).await;
     }
+}
+
+/// The health by which a leader decides whether to give way.
+///
+/// In a busy cluster the work of leading makes any node late, and every follower looks faster. Leadership would go round
+/// twice a minute, and each election on busy nodes can refuse callers for seconds.
+fn judged(health: Health, gave_way_ago: Option<Duration>, leading_checks: u32) -> Health {
+    let is_patient = gave_way_ago.is_some_and(|ago| ago < PATIENT_FOR);
+    if is_patient && leading_checks < PATIENT_CHECKS {
+        return Health { late: Duration::ZERO, ..health };
+    }
+    health
 }
 
 /// See [`Health::reach`].
@@ -166,6 +183,27 @@ impl SyncMeter {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    // Goal: a node that has given way bears its lateness for ten minutes when it leads again, but not a slow or full disk.
+    #[test]
+    fn leadership_does_not_go_round_among_busy_nodes() {
+        let late = Health { late: Duration::from_millis(200), ..Health::default() };
+        let slow_disk = Health { sync: Duration::from_millis(800), ..late };
+        let full_disk = Health { room: Some(DiskSpace { free: 0, total: 1 << 40 }), ..late };
+        for (health, gave_way_ago_s, leading_checks, yields) in [
+            (late, None, 30, true),
+            (late, Some(180), 30, false),
+            (late, Some(750), 599, false),
+            (late, Some(750), 600, true),
+            (late, Some(3_600), 30, true),
+            (slow_disk, Some(180), 30, true),
+            (full_disk, Some(180), 30, true),
+        ] {
+            let judged = judged(health, gave_way_ago_s.map(Duration::from_secs), leading_checks);
+            let follower = Health::default();
+            assert_eq!(judged.yields_to(&follower), yields, "{health:?} {gave_way_ago_s:?}");
+        }
+    }
 
     // Goal: a check gives the mean of the syncs since the last check, gives nothing without syncs, and sees a sync that
     // hangs. A sync that has only just begun does not make a slow disk look fast.
