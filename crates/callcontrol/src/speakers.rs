@@ -9,6 +9,7 @@ use std::{
     net::SocketAddr,
 };
 
+use sha2::{Digest, Sha256};
 use tandem_sip::{
     message::{HeaderName, Request, Uri},
     transaction::{ConnectionId, Flow, Hop, Reuse, Transport},
@@ -17,8 +18,9 @@ use tandem_sip::{
 /// A connection with so many users is a proxy's, and leads to everybody.
 const USERS_OF_PROXY: usize = 16;
 
-/// The user part of a Contact. A phone changes host and port when it learns of its NAT.
-type User = Vec<u8>;
+/// The user part of a Contact, because a phone changes host and port when it learns of its NAT. It is hashed, since anybody may
+/// send one of any length.
+type User = [u8; 32];
 
 /// The users that each open connection has named in the Contacts of its requests.
 #[derive(Debug, Default)]
@@ -73,5 +75,5 @@ impl Speakers {
 }
 
 fn user_of(uri: &Uri) -> User {
-    uri.as_sip().and_then(|uri| uri.user_decoded()).unwrap_or_default()
+    Sha256::digest(uri.as_sip().and_then(|uri| uri.user_decoded()).unwrap_or_default()).into()
 }
