@@ -13,6 +13,8 @@ const TOP: f64 = 26.0;
 const BOTTOM: f64 = 40.0;
 /// Numbered marks that are nearer than this stand in two rows.
 const MARK_ROOM: f64 = 20.0;
+/// Those two rows, which push the plotted area away from the name of the y axis.
+const MARK_ROWS: f64 = 18.0;
 
 /// What is drawn later covers what was drawn before.
 #[derive(Debug)]
@@ -21,6 +23,8 @@ pub struct Chart {
     spoken: String,
     width: f64,
     height: f64,
+    /// The height that numbered marks add.
+    headroom: f64,
     x: Axis,
     y: Axis,
     body: String,
@@ -32,7 +36,7 @@ impl Chart {
     pub fn new(title: &str, description: &str, height_px: f64, x: Axis, y: Axis) -> Self {
         let spoken =
             format!("<title>{}</title><desc>{}</desc>", escape(title), escape(description));
-        Self { spoken, width: WIDTH, height: height_px, x, y, body: String::new() }
+        Self { spoken, width: WIDTH, height: height_px, headroom: 0.0, x, y, body: String::new() }
     }
 
     /// Narrows an empty chart: for a narrow page, or to leave room in a picture for [`Self::end_labels`].
@@ -88,6 +92,7 @@ impl Chart {
         let mut free_from = 0.0;
         for (index, value) in values.into_iter().enumerate() {
             let (x, base) = self.place((value, self.y.range.0));
+            self.headroom = MARK_ROWS;
             let is_raised = x < free_from;
             free_from = if is_raised { x } else { x + MARK_ROOM };
             let y = if is_raised { TOP - 16.0 } else { TOP - 6.0 };
@@ -124,14 +129,14 @@ impl Chart {
     /// As an element of a page that has [`STYLE`]. The legend stands below.
     #[must_use]
     pub fn inline(&self, legend: &Legend) -> String {
-        let (legend, height) = legend.draw(self.height, self.width);
+        let (legend, height) = legend.draw(self.height + self.headroom, self.width);
         let (width, content) = (self.width, self.content());
         format!("<svg viewBox='0 0 {width} {height}' role='img'>{content}{legend}</svg>")
     }
 
     fn content(&self) -> String {
         let (right, base) = self.place((self.x.range.1, self.y.range.0));
-        let mut svg = self.spoken.clone();
+        let mut svg = String::new();
         for (value, words) in &self.y.ticks {
             let (left, y) = self.place((self.x.range.0, *value));
             svg += &svg::line("thin grid", [(left, y), (right, y)]);
@@ -143,9 +148,10 @@ impl Chart {
             svg += &svg::text("mid", (x, base + 17.0), words);
         }
         svg += &svg::line("thin", [(LEFT, base), (right, base)]);
-        svg += &svg::text("ink", (MARGIN, 14.0), &self.y.name);
         svg += &svg::text("end ink", (right, base + 33.0), &self.x.name);
-        svg + &self.body
+        let name = svg::text("ink", (MARGIN, 14.0), &self.y.name);
+        let Self { spoken, headroom, body, .. } = self;
+        format!("{spoken}{name}<g transform='translate(0 {headroom})'>{svg}{body}</g>")
     }
 
     fn place(&self, (x, y): Point) -> Point {
@@ -167,7 +173,7 @@ pub fn picture(title: &str, about: &str, legend: &Legend, charts: &[Chart]) -> S
     let mut height = legend_end + 10.0;
     for chart in charts {
         body += &format!("<g transform='translate(0 {height})' role='img'>{}</g>", chart.content());
-        height += chart.height;
+        height += chart.height + chart.headroom;
     }
     format!(
         "<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 {WIDTH} {height}' role='img' \
