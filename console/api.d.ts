@@ -53,16 +53,24 @@ export interface NodeUpgrade { node: number; name: string; state: string; progra
 export interface BackupRequest { name: string; }
 export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; storages: string[]; }
 export interface WatchCenterRequest { tenant: string; all_queues: boolean; }
-export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; away_sites: AwaySite[]; }
-export interface Load { queue: string; state: string; trouble: string; waiting: number; waiting_since_ms?: number; talking: number; callbacks: number; agents_ready: number; agents_logged_in: number; answer_within_ms: number; offered: number; answered: number; abandoned: number; service_level_ppm?: number; speed_of_answer_ms?: number; queues: number; queues_late: number; queues_unstaffed: number; ringing: number; }
+export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; away_sites: AwaySite[]; attention: Attention[]; all_trunks_fail: boolean; }
+export interface Attention { kind: string; contact: string; agent: string; queue: string; for_ms: number; }
+export interface Load { queue: string; state: string; trouble: string; waiting: number; waiting_since_ms?: number; talking: number; callbacks: number; agents_ready: number; agents_logged_in: number; answer_within_ms: number; offered: number; answered: number; abandoned: number; service_level_ppm?: number; speed_of_answer_ms?: number; queues: number; queues_late: number; queues_unstaffed: number; ringing: number; agents_without_phone: number; }
 export interface TrendPoint { utc_ms: number; waiting: number; longest_wait_ms: number; agents_ready: number; abandoned: number; service_level_ppm?: number; }
-export interface ClusterSummary { sites: Site[]; nodes: Node[]; quorum?: Quorum; }
+export interface ClusterSummary { sites: Site[]; nodes: Node[]; quorum?: Quorum; failing_trunks: FailingTrunk[]; }
+export interface FailingTrunk { name: string; fault: string; since_ms: number; }
 export interface WatchDeskRequest { agent: string; tenant: string; }
 export interface DeskState { as_of?: AsOf; node: string; cut_off: boolean; agent?: Agent; wrap_up_left_ms?: number; contacts: DeskContact[]; queues: DeskQueue[]; }
 export interface DeskContact { contact?: Contact; record_url: string; outcomes: string[]; typed: string[]; outcome: string; has_note: boolean; }
 export interface DeskQueue { name: string; waiting: number; outcomes: string[]; }
 export interface DirectoryRequest { agent: string; tenant: string; search: string; }
 export interface DirectoryReply { agents: Colleague[]; queues: DeskQueue[]; }
+export interface DeskChoicesRequest { agent: string; tenant: string; }
+export interface DeskChoices { break_reasons: string[]; flows: string[]; }
+export interface CallerHistoryRequest { id: string; tenant: string; }
+export interface CallerHistoryReply { note: string; earlier: ContactRecord[]; incomplete: boolean; }
+export interface DisplayNamesRequest { agent: string; tenant: string; agents: string[]; queues: string[]; }
+export interface DisplayNamesReply { agents: Record<string, string>; queues: Record<string, string>; }
 export interface Colleague { name: string; display_name: string; site: string; free: boolean; }
 export interface ListSitesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
 export interface ListSitesReply { as_of?: AsOf; sites: Site[]; }
@@ -107,11 +115,11 @@ export interface Number { number: string; queue: string; requirement: string; pr
 export interface ListRule { list: string; refuse?: boolean; only?: boolean; priority?: number; }
 export interface PutNumberRequest { number?: Number; idempotency_key: string; tenant: string; }
 export interface RemoveNumberRequest { number: string; idempotency_key: string; tenant: string; }
-export interface ListAgentsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; page_size: number; page_token: string; search: string; queue: string; site: string; state: string; }
-export interface ReadSheetRequest { file: string; ignored_columns: string[]; tenant: string; }
-export interface Sheet { problems: ConfigProblem[]; parts: SheetPart[]; unchanged: number; base_version: number; }
+export interface ListAgentsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; page_size: number; page_token: string; search: string; queue: string; site: string; state: string; sort_by: string; descending: boolean; }
+export interface ReadSheetRequest { file: string; ignored_columns: string[]; tenant: string; column_titles: Record<string, string>; }
+export interface Sheet { problems: ConfigProblem[]; parts: SheetPart[]; unchanged: number; base_version: number; unknown_columns: string[]; }
 export interface SheetPart { document: string; lines: Record<string, number>; }
-export interface ListAgentsReply { as_of?: AsOf; agents: Agent[]; next_page_token: string; }
+export interface ListAgentsReply { as_of?: AsOf; agents: Agent[]; next_page_token: string; total: number; }
 export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; has_password?: boolean; }
 export interface Channels { channels: string[]; }
 export interface AtHand { contact: string; channel: string; offered: boolean; }
@@ -149,12 +157,13 @@ export interface Phone { name: string; user: string; site: string; settings: Rec
 export interface SeatRequest { phone: string; agent: string; idempotency_key: string; tenant: string; }
 export interface SeatReply { }
 export interface RemovePhoneRequest { name: string; idempotency_key: string; tenant: string; }
-export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; }
-export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; }
-export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; }
+export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; sort_by: string; descending: boolean; caller: string; }
+export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; total: number; }
+export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; match_last_digits: boolean; waited?: TimeRange; talked?: TimeRange; }
+export interface TimeRange { from_ms: number; below_ms: number; }
 export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
 export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; }
-export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; }
+export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; added_note: string; }
 export interface SetOutcomeReply { }
 export interface EraseCallerRequest { caller: string; idempotency_key: string; tenant: string; }
 export interface EraseCallerReply { lists: string[]; tenant: string; had_records?: boolean; }
@@ -163,7 +172,7 @@ export interface ListErasuresReply { as_of?: AsOf; erasures: Erasure[]; }
 export interface Erasure { id: number; ago_ms: number; nodes_behind: string[]; storages_behind: string[]; }
 export interface Contact { id: string; queue: string; state: string; agent: string; caller: string; called: string; priority: number; requirement: string; waited_ms: number; talked_ms: number; ingress_site: string; serving_site: string; offers: number; end_reason: string; legs: Leg[]; step: number; reserve_levels: number; urgent: boolean; waits_for: string; placed: boolean; visited: string[]; also: string[]; channel: string; callback?: Callback; on_hold_ms?: number; held_too_long: boolean; conversation?: Conversation; visit?: Visit; oversight?: Oversight; direction: string; }
 export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
-export interface TrailMark { at_ms: number; kind: string; text: string; }
+export interface TrailMark { at_ms: number; kind: string; text: string; flow: string; step: string; }
 export interface Voicemail { contact: string; length_ms: number; audio: string; caller: string; }
 export interface Conversation { state: string; agent: string; outside: boolean; queue: string; party_state: string; }
 export interface ThirdPartyRequest { id: string; agent?: string; queue?: string; number?: string; idempotency_key: string; tenant: string; }
@@ -387,7 +396,7 @@ export interface CollectDigitsRequest { id: string; flow: string; idempotency_ke
 export interface SuperviseRequest { id: string; supervisor: string; mode: string; idempotency_key: string; tenant: string; }
 export interface Recording { contact: string; state: string; queue: string; agents: string[]; caller: string; called: string; began_utc_ms: number; length_ms: number; expires_utc_ms: number; held: boolean; caller_was_told: boolean; sites: string[]; short_of_copies: boolean; marks: RecordingMark[]; storage: string; }
 export interface RecordingMark { kind: string; from_ms: number; to_ms: number; name: string; }
-export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; }
+export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; match_last_digits: boolean; length?: TimeRange; }
 export interface ListRecordingsReply { as_of?: AsOf; recordings: Recording[]; next_page_token: string; incomplete: boolean; }
 export interface RecordingAudio { recording?: Recording; audio: string; }
 export interface EraseRecordingRequest { id: string; from_ms?: number; to_ms?: number; idempotency_key: string; tenant: string; }
@@ -476,7 +485,10 @@ export interface Calls {
   "Conversations.ResumeRecording": [ConversationRequest, ConversationReply];
   "Conversations.Supervise": [SuperviseRequest, ConversationReply];
   "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
+  "Desk.CallerHistory": [CallerHistoryRequest, CallerHistoryReply];
+  "Desk.Choices": [DeskChoicesRequest, DeskChoices];
   "Desk.Directory": [DirectoryRequest, DirectoryReply];
+  "Desk.DisplayNames": [DisplayNamesRequest, DisplayNamesReply];
   "Desk.Watch": [WatchDeskRequest, DeskState];
   "Dialling.Call": [CallRequest, CallReply];
   "Dialling.CancelPromise": [CancelPromiseRequest, PromiseReply];

@@ -8,6 +8,7 @@ pub mod api;
 mod background;
 mod backups;
 pub mod bucket;
+mod caller_lookups;
 mod certificate;
 pub mod cluster;
 #[cfg(test)]

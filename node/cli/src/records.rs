@@ -125,6 +125,7 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
         Command::Search(asked) => search(session, form, asked).await,
         Command::Outcome { id, code, note } => {
             let request = api::SetOutcomeRequest {
+                added_note: String::new(),
                 id,
                 code: Some(code),
                 note,

@@ -15,7 +15,7 @@ use tandem_cluster::{
 use tandem_routing::command::{
     Command as QueueCommand, Rejection as QueueRejection, Reply as QueueReply,
 };
-use tandem_routing::{NoOutcome, versions::ACCESS_SINCE};
+use tandem_routing::{NoOutcome, settings::Ban, versions::ACCESS_SINCE};
 use tonic::{Code, Status};
 
 use super::{Api, reason::Reason};
@@ -136,6 +136,9 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
             Reason::QueueFull
         }
         Rejection::Conversation(Refusal::LimitIsReached { .. }) => Reason::LimitReached,
+        Rejection::Conversation(Refusal::Banned(
+            Ban::Prefix { .. } | Ban::Class { .. } | Ban::DoNotCall(_) | Ban::NotGranted(_),
+        )) => Reason::CallForbidden,
         _ if status.code() == Code::ResourceExhausted => Reason::LimitReached,
         _ => return status,
     };

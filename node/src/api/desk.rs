@@ -1,16 +1,17 @@
-//! `Desk`: one agent's state and contacts, live, and whom they can hand a caller to.
+//! `Desk`: one agent's state and contacts, live, and what they choose from.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use futures_util::stream;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tandem_cluster::{access::Right, audit::Thing};
-use tandem_flow::trail::Mark;
+use tandem_flow::{graph::Action, trail::Mark};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     command::Rejection,
     entity::{Agent, Contact, LoginState, Queue, WorkState},
     name::Name,
+    settings::{Kind, Setting, Value, agent, queue},
     time::ClusterTime,
 };
 use tokio::{sync::mpsc, time::Instant};
@@ -18,7 +19,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     Api,
-    center::agents::Search,
+    center::agent_list::Search,
     contacts::{HIDDEN, visits::Visited},
     contacts::{contact_id, records::outcome_of},
     live::{TICK, Updates, is_cut_off},
@@ -33,6 +34,10 @@ use crate::{rpc::desk_server::Desk, ticks};
 const SIGN_OF_LIFE: Duration = Duration::from_millis(450);
 /// Colleagues, and queues, in one answer of the directory.
 const FOUND_MAX: usize = 20;
+/// Flows that an agent chooses from.
+const FLOWS_MAX: usize = 100;
+/// Agents, and queues, in one request for display names.
+const DISPLAY_NAMES_MAX: usize = 500;
 
 #[tonic::async_trait]
 impl Desk for Api {
@@ -92,7 +97,9 @@ impl Desk for Api {
             }) && queues.each(look, state.queues(), |row| {
                 if row.tenant == view.tenant
                     && row.retiring.is_none()
-                    && search.finds(row.name.as_str())
+                    && (search.finds(row.name.as_str())
+                        || display_name(view, Kind::Queue, &queue::DISPLAY_NAME, &row.name)
+                            .is_some_and(|shown| search.finds(shown)))
                 {
                     found.insert(row.name.clone(), desk_queue(view, row));
                     (found.len() > FOUND_MAX).then(|| found.pop_last());
@@ -106,6 +113,61 @@ impl Desk for Api {
             queues: found.into_values().collect(),
         }))
     }
+
+    async fn choices(
+        &self,
+        request: Request<api::DeskChoicesRequest>,
+    ) -> Result<Response<api::DeskChoices>, Status> {
+        let choices = |View { machine, tenant, .. }: View<'_>| {
+            let state = machine.queue();
+            let reasons = ('0'..='9').filter_map(|digit| state.break_reason(tenant, digit));
+            let flows = state.flows_of(tenant).map(|(name, flow)| (name.clone(), flow.clone()));
+            Ok((reasons.map(|reason| reason.to_string()).collect(), flows.collect::<Vec<_>>()))
+        };
+        let (_, (break_reasons, flows)) = self.look(&request.get_ref().tenant, 0, choices).await?;
+        let collecting = flows.iter().filter(|(_, flow)| {
+            flow.steps.iter().any(|step| matches!(step.action, Action::Collect(_)))
+        });
+        let flows = collecting.take(FLOWS_MAX).map(|(name, _)| name.to_string()).collect();
+        Ok(Response::new(api::DeskChoices { break_reasons, flows }))
+    }
+
+    async fn caller_history(
+        &self,
+        request: Request<api::CallerHistoryRequest>,
+    ) -> Result<Response<api::CallerHistoryReply>, Status> {
+        self.history_of_caller(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn display_names(
+        &self,
+        request: Request<api::DisplayNamesRequest>,
+    ) -> Result<Response<api::DisplayNamesReply>, Status> {
+        let asked = request.into_inner();
+        if asked.agents.len().max(asked.queues.len()) > DISPLAY_NAMES_MAX {
+            return Err(Status::invalid_argument(format!(
+                "ask for at most {DISPLAY_NAMES_MAX} agents and {DISPLAY_NAMES_MAX} queues at once"
+            )));
+        }
+        let look = |view: View<'_>| {
+            let all = |kind, setting, names: &[String]| {
+                let shown = |text: &String| {
+                    let shown = display_name(view, kind, setting, &text.parse().ok()?)?;
+                    Some((text.clone(), shown.to_owned()))
+                };
+                names.iter().filter_map(shown).collect()
+            };
+            Ok(api::DisplayNamesReply {
+                agents: all(Kind::Agent, &agent::DISPLAY_NAME, &asked.agents),
+                queues: all(Kind::Queue, &queue::DISPLAY_NAME, &asked.queues),
+            })
+        };
+        Ok(Response::new(self.look(&asked.tenant, 0, look).await?.1))
+    }
+}
+
+fn display_name<'a>(view: View<'a>, kind: Kind, setting: &Setting, name: &Name) -> Option<&'a str> {
+    view.machine.queue().extra(kind, view.tenant, name, setting).and_then(Value::as_text)
 }
 
 pub(super) fn find<'a>(view: View<'a>, agent: &Name) -> Result<&'a Agent, Status> {

@@ -18,6 +18,7 @@ mod flows;
 pub(crate) mod gate;
 mod live;
 pub(crate) mod paging;
+mod ranking;
 pub(crate) mod read;
 pub(crate) mod reason;
 mod recordings;

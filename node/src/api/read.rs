@@ -369,7 +369,7 @@ impl View<'_> {
 }
 
 /// For how long a contact has waited, and talked, by then. A conversation that was cut off counts as one.
-fn times(contact: &Contact, by: ClusterTime) -> (Millis, Millis) {
+pub(super) fn times(contact: &Contact, by: ClusterTime) -> (Millis, Millis) {
     let (waited, talking) = contact.wait_and_talk(by);
     (waited, Millis(contact.talked.0 + talking.unwrap_or_default().0))
 }

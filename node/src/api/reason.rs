@@ -22,6 +22,8 @@ pub(crate) enum Reason {
     KeyReused,
     PlanOutdated,
     UserLocked,
+    /// The rules of the tenant, the queue or the agent forbid a call to this number.
+    CallForbidden,
 }
 
 impl Reason {
@@ -34,6 +36,7 @@ impl Reason {
             Self::KeyReused => "key_reused",
             Self::PlanOutdated => "plan_outdated",
             Self::UserLocked => "user_locked",
+            Self::CallForbidden => "call_forbidden",
         }
     }
 

@@ -85,6 +85,8 @@ pub struct Center {
     sites: Vec<Name>,
     /// No export names the skills that nothing uses.
     skills: Vec<Name>,
+    /// For a title in a sheet, the one that is meant.
+    titles: BTreeMap<String, String>,
 }
 
 impl Center {
@@ -101,6 +103,7 @@ impl Center {
             whole: said.over(&Whole::default(), Prune::Yes),
             sites: Vec::new(),
             skills: Vec::new(),
+            titles: BTreeMap::new(),
         })
     }
 
@@ -114,6 +117,20 @@ impl Center {
     #[must_use]
     pub fn with_skills(self, skills: Vec<Name>) -> Self {
         Self { skills, ..self }
+    }
+
+    /// Says what titles of the sheet mean, as `Team` for `attributes:team`.
+    #[must_use]
+    pub fn with_titles(self, titles: BTreeMap<String, String>) -> Self {
+        Self { titles, ..self }
+    }
+
+    /// The titles of a sheet that are no setting of an agent, whatever was said of them.
+    pub fn unknown_columns(text: &str) -> Vec<String> {
+        let (lines, all) = (lines::table(text), notations(Kind::Agent));
+        let titles = place_of_header(&lines, &all).and_then(|at| lines.get(at));
+        let cells = titles.into_iter().flat_map(|line| &line.cells);
+        cells.filter(|cell| !cell.is_empty() && column(cell, &all).is_none()).cloned().collect()
     }
 
     /// The header, and a row for each agent.
@@ -131,7 +148,7 @@ impl Center {
     /// Lays a sheet over the agents. What has no column stays as it is; an empty cell gives the default.
     pub fn import(&self, text: &str, ignored: &[String]) -> Result<Import, Vec<Fault>> {
         let lines = lines::table(text);
-        let (columns, rows) = header(&lines, ignored)?;
+        let (columns, rows) = header(&lines, ignored, &self.titles)?;
         let mut spellings = Spellings::of(self);
         let (mut import, mut faults) = (Import::default(), Vec::new());
         let (mut seen, mut numbers) = (BTreeMap::new(), BTreeMap::new());
@@ -289,15 +306,10 @@ fn column(cell: &str, all: &[Notation]) -> Option<Column> {
     }
 }
 
-/// The columns, and the rows below their titles.
-fn header<'a>(
-    lines: &'a [Line],
-    ignored: &[String],
-) -> Result<(Vec<Column>, &'a [Line]), Vec<Fault>> {
-    let all = notations(Kind::Agent);
+/// The line with the most titles that are known.
+fn place_of_header(lines: &[Line], all: &[Notation]) -> Option<usize> {
     let known = |line: &Line| {
-        let columns: Vec<Column> =
-            line.cells.iter().filter_map(|cell| column(cell, &all)).collect();
+        let columns: Vec<Column> = line.cells.iter().filter_map(|cell| column(cell, all)).collect();
         columns.iter().any(|column| matches!(column, Column::Name)).then_some(columns.len())
     };
     // Of equals the first.
@@ -305,7 +317,18 @@ fn header<'a>(
     let found = candidates
         .filter_map(|(at, line)| Some((known(line)?, at)))
         .max_by_key(|(known, _)| *known);
-    let Some((header, rows)) = found.and_then(|(_, at)| lines.get(at..)?.split_first()) else {
+    found.map(|(_, at)| at)
+}
+
+/// The columns, and the rows below their titles.
+fn header<'a>(
+    lines: &'a [Line],
+    ignored: &[String],
+    meant: &BTreeMap<String, String>,
+) -> Result<(Vec<Column>, &'a [Line]), Vec<Fault>> {
+    let all = notations(Kind::Agent);
+    let found = place_of_header(lines, &all);
+    let Some((header, rows)) = found.and_then(|at| lines.get(at..)?.split_first()) else {
         let text =
             "no line names the columns: begin with one like name,display_name,site,queues,skills";
         return Err(vec![(lines.first().map_or(1, |line| line.number), text.to_owned())]);
@@ -324,7 +347,7 @@ fn header<'a>(
             _ if has_login && plain(cell) == agent::NAME.key => {
                 column(agent::DISPLAY_NAME.key, &all)
             }
-            _ => column(cell, &all),
+            _ => column(meant.get(cell).unwrap_or(cell), &all),
         };
         let meaning = match &found {
             None => {
@@ -425,7 +448,7 @@ fn items(notation: &Notation, cell: &str) -> Vec<String> {
 struct Spellings(BTreeMap<(Option<Kind>, String), Vec<String>>);
 
 impl Spellings {
-    fn of(Center { whole, sites, skills }: &Center) -> Self {
+    fn of(Center { whole, sites, skills, .. }: &Center) -> Self {
         let sites = whole.sites.keys().chain(sites).map(|name| (Some(Kind::Site), name));
         let queues = whole.queues.keys().map(|name| (Some(Kind::Queue), name));
         let asked = whole.queues.values().flat_map(|queue| queue.requirements());

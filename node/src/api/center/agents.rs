@@ -11,9 +11,9 @@ use tandem_proto::api::v1::{
     SetNotReadyRequest, SetPasswordReply, SetPasswordRequest, SetPinRequest, SetReadyRequest,
 };
 use tandem_routing::{
-    command::{Command as QueueCommand, Readiness, Rejection as QueueRejection, Reply},
-    entity::{Agent, Channel, LoginState, NoChannel},
-    ids::{AgentId, TenantId},
+    command::{Command as QueueCommand, Readiness, Reply},
+    entity::{Channel, NoChannel},
+    ids::TenantId,
     name::Name,
     settings::AgentEntry,
     time::Millis,
@@ -24,15 +24,12 @@ use crate::{
     api::{
         Api, batch,
         center::queues::put,
-        name, name_if_any,
-        paging::{Found, Gathering, Look, Page, Seen},
-        read::{View, work_words},
-        settings,
+        name, name_if_any, settings,
         telephony::{
             passwords::Holders,
             secrets::{check_password, check_pin},
         },
-        tenancy::{phone_user, refused},
+        tenancy::phone_user,
     },
     center_config::wire::Wire,
     rpc::agents_server::Agents,
@@ -47,23 +44,7 @@ impl Agents for Api {
         &self,
         request: Request<ListAgentsRequest>,
     ) -> Result<Response<ListAgentsReply>, Status> {
-        let asked = request.into_inner();
-        let filter = Filter {
-            only: name_if_any("name", &asked.name)?,
-            search: Search::new(&asked.search),
-            queue: name_if_any("queue", &asked.queue)?,
-            site: name_if_any("site", &asked.site)?,
-            state: asked.state,
-        };
-        let page =
-            Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(AgentId))?;
-        let (as_of, found) =
-            self.survey(&asked.tenant, asked.consistency, agents(filter, page)).await?;
-        Ok(Response::new(ListAgentsReply {
-            as_of: Some(as_of),
-            agents: found.rows,
-            next_page_token: found.next.map(|id| id.0.to_string()).unwrap_or_default(),
-        }))
+        self.list_agents(request.into_inner()).await.map(Response::new)
     }
 
     async fn put(&self, request: Request<PutAgentRequest>) -> Result<Response<PutReply>, Status> {
@@ -300,74 +281,6 @@ impl Api {
             sealed,
         };
         self.propose(command, idempotency_key).await.map(|_| ())
-    }
-}
-
-/// A part of a name that somebody has typed. Letter case does not count.
-#[derive(Debug, Default)]
-pub(crate) struct Search(String);
-
-impl Search {
-    pub(crate) fn new(text: &str) -> Self {
-        Self(text.trim().to_lowercase())
-    }
-
-    pub(crate) fn finds(&self, name: &str) -> bool {
-        self.0.is_empty() || name.to_lowercase().contains(&self.0)
-    }
-
-    pub(crate) fn finds_agent(&self, view: View<'_>, row: &Agent) -> bool {
-        self.finds(row.name.as_str())
-            || self.finds(view.display_name(row))
-            || view.machine.queue().number_of_agent(row).is_some_and(|number| self.finds(number))
-    }
-}
-
-/// Which agents a list has.
-#[derive(Debug, Default)]
-pub(crate) struct Filter {
-    pub(crate) only: Option<Name>,
-    pub(crate) search: Search,
-    pub(crate) queue: Option<Name>,
-    pub(crate) site: Option<Name>,
-    pub(crate) state: String,
-}
-
-/// A page of a tenant's agents, or one of them.
-pub(crate) fn agents(
-    filter: Filter,
-    page: Page<AgentId>,
-) -> impl FnMut(View<'_>, &Look) -> Seen<api::Agent, AgentId> {
-    let mut found = Gathering::new(page);
-    move |view, look| {
-        let state = view.machine.queue();
-        if let Some(name) = &filter.only {
-            let agent = state.agent_named(view.tenant, name);
-            let agent =
-                agent.ok_or_else(|| refused(QueueRejection::AgentMustExist(name.clone())))?;
-            return Ok(Some(Found { rows: vec![view.agent(agent)], next: None }));
-        }
-        let queue = filter
-            .queue
-            .as_ref()
-            .map(|name| state.queue_named(view.tenant, name).map(|row| row.id));
-        let site = filter.site.as_ref().map(|name| state.site_named(name).map(|row| row.id));
-        let is_in_state = |row: &Agent| match (filter.state.as_str(), row.login) {
-            ("", _) | ("logged-out", LoginState::LoggedOut) => true,
-            (_, LoginState::LoggedOut) => false,
-            (state, LoginState::LoggedIn(_)) => {
-                state == "logged-in" || state == work_words(&row.work).0
-            }
-        };
-        let show = |row: &Agent| {
-            let is_wanted = row.tenant == view.tenant
-                && queue.is_none_or(|queue| queue.is_some_and(|queue| row.queues.contains(&queue)))
-                && site.is_none_or(|site| site == Some(row.site))
-                && is_in_state(row)
-                && filter.search.finds_agent(view, row);
-            is_wanted.then(|| view.agent(row))
-        };
-        Ok(found.go_on(look, state.agents(), show))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tandem_common::id_map::IdMap;
 use tandem_routing::{
-    entity::{LoginState, Site},
+    entity::{Channel, DeviceState, LoginState, Site, WorkState},
     ids::{AgentId, ContactId, QueueId, TenantId},
     name::Name,
     reach::Newcomers,
@@ -24,6 +24,8 @@ pub(crate) struct Staff {
     pub(crate) able: u64,
     /// Of them, who may take one now.
     pub(crate) ready: u64,
+    /// Counted only for a tenant: who is ready for calls, and has no registered phone.
+    pub(crate) without_phone: u64,
 }
 
 /// All that counting needs of a queue. It is looked up once for each agent who serves it, four times a second.
@@ -40,6 +42,7 @@ pub(crate) struct Census {
     newcomers: Newcomers,
     queues: IdMap<QueueId, Counted>,
     pub(crate) tenants: BTreeMap<TenantId, Staff>,
+    pub(crate) held_too_long: Vec<ContactId>,
 }
 
 impl Census {
@@ -55,7 +58,10 @@ impl Census {
             asked: self.newcomers.asked_of(state, *queue).cloned().collect(),
         };
         contacts.each(look, state.contacts(), |row| {
-            self.queues.entry(row.queue).or_insert_with_key(begin).counts.add(row, view.now)
+            self.queues.entry(row.queue).or_insert_with_key(begin).counts.add(row, view.now);
+            if view.is_held_too_long(row) {
+                self.held_too_long.push(row.id);
+            }
         }) && agents.each(look, state.agents(), |agent| {
             if agent.login == LoginState::LoggedOut {
                 return;
@@ -65,6 +71,11 @@ impl Census {
             let of_tenant = self.tenants.entry(agent.tenant).or_default();
             of_tenant.logged_in += 1;
             of_tenant.ready += u64::from(is_ready);
+            of_tenant.without_phone += u64::from(
+                agent.work == WorkState::Ready
+                    && agent.device != DeviceState::Registered
+                    && agent.capacity.most(Channel::Voice) > 0,
+            );
             let abilities = agent.abilities();
             for queue in agent.queues.iter() {
                 let Counted { staff, asked, .. } =

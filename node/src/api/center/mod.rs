@@ -1,5 +1,6 @@
 //! What a center is made of: queues, agents, skills, sites, tenants, calendars and lists of callers.
 
+pub(crate) mod agent_list;
 pub(crate) mod agents;
 pub(crate) mod calendars;
 pub(crate) mod callers;

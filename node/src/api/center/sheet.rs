@@ -30,7 +30,11 @@ impl Api {
             let text = lines::decode(&asked.file).map_err(|error| {
                 Status::invalid_argument(format!("the file cannot be read: {error}"))
             })?;
-            let center = Center::read(document).map_err(Status::internal)?.with_sites(sites);
+            let center = Center::read(document)
+                .map_err(Status::internal)?
+                .with_sites(sites)
+                .with_titles(asked.column_titles.into_iter().collect());
+            let unknown_columns = Center::unknown_columns(&text);
             let small = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
             let part = |part: Part| api::SheetPart {
                 lines: part
@@ -51,9 +55,11 @@ impl Api {
                     parts: import.parts.into_iter().map(part).collect(),
                     problems: Vec::new(),
                     base_version: version,
+                    unknown_columns,
                 },
                 Err(faults) => api::Sheet {
                     problems: faults.into_iter().map(problem).collect(),
+                    unknown_columns,
                     ..<_>::default()
                 },
             })

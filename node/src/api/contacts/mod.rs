@@ -1,23 +1,22 @@
 //! `Contacts`: who waits and who talks, in the order of their queue, and what became of the others.
 
 pub(crate) mod conversations;
+mod earlier;
 mod erasure;
 pub(crate) mod explain;
+pub(crate) mod list;
 mod oversight;
 pub(crate) mod records;
 pub(crate) mod story;
 pub(crate) mod visits;
+pub(crate) mod wanted;
 
-use std::collections::BTreeMap;
-
-use prost::Message;
 use tandem_cluster::{
     access::Right,
     audit::Thing,
     history::EndedContact,
     ids::{ContactId, GroupId, Ordinal},
     machine::{Machine, history_key},
-    visits::VisitState,
 };
 use tandem_numbers::Reader;
 use tandem_proto::api::v1::{
@@ -29,8 +28,7 @@ use tandem_proto::api::v1::{
 };
 use tandem_routing::{
     command::{Answer, Command, Enqueue, Rejection as QueueRejection, Reply},
-    entity::{Channel, Contact as Row, ContactState, EndReason, WaitKey},
-    ids::QueueId,
+    entity::{Channel, Contact as Row, EndReason},
     limits::NUMBER_LEN_MAX,
     name::{CallerNumber, Name},
     time::{ClusterTime, Millis},
@@ -43,7 +41,6 @@ use crate::{
         center::agents::channel,
         contacts::{explain::Subject, visits::Visited},
         name, narrow,
-        paging::{Cursor, Found, Look, PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page, Seen},
         read::View,
         tenancy::{hide_foreign_legs, hide_unknown_agents, no_contact, refused},
     },
@@ -54,9 +51,6 @@ use crate::{
     },
     rpc::contacts_server::Contacts,
 };
-
-/// Contacts in one answer, when nothing else is asked for.
-const LIMIT: usize = 1_000;
 
 /// Stands for personal data that the caller has no right to.
 pub(crate) const HIDDEN: &str = "…";
@@ -109,27 +103,7 @@ impl Contacts for Api {
         &self,
         request: Request<ListContactsRequest>,
     ) -> Result<Response<ListContactsReply>, Status> {
-        let asked = request.into_inner();
-        let limit = match asked.limit as usize {
-            0 => LIMIT,
-            limit => limit.min(PAGE_ROWS_MAX),
-        };
-        let queue = if asked.queue.is_empty() { None } else { Some(name("queue", &asked.queue)?) };
-        let page = Page::asked(asked.limit, &asked.page_token, read_standing)?;
-        let messages = match asked.voicemail_for.as_str() {
-            "" => asked.voicemail.then_some(Messages::All),
-            agent => Some(Messages::For(name("voicemail_for", agent)?)),
-        };
-        let filter = Filter { queue, held_too_long: asked.held_too_long, messages };
-        let list = contacts(filter, limit, page.from);
-        let (as_of, mut found) = self.survey(&asked.tenant, asked.consistency, list).await?;
-        found.rows.iter_mut().for_each(|contact| self.hide_from_caller(contact));
-        Ok(Response::new(ListContactsReply {
-            as_of: Some(as_of),
-            contacts: found.rows,
-            more: found.next.is_some(),
-            next_page_token: found.next.map(write_standing).unwrap_or_default(),
-        }))
+        self.list_contacts(request.into_inner()).await.map(Response::new)
     }
 
     async fn search(
@@ -452,116 +426,6 @@ impl Api {
             _ => Ok(()),
         }
     }
-}
-
-/// Where a contact stands in the list: by its queue, and in its line.
-type Standing = (QueueId, WaitKey);
-
-/// Which contacts a list has.
-#[derive(Debug, Default)]
-pub(crate) struct Filter {
-    pub(crate) queue: Option<Name>,
-    pub(crate) held_too_long: bool,
-    pub(crate) messages: Option<Messages>,
-}
-
-/// Which voicemail a list has, in place of all contacts.
-#[derive(Debug)]
-pub(crate) enum Messages {
-    All,
-    /// What this agent has, or may take.
-    For(Name),
-}
-
-/// A page of a tenant's live contacts, in the order of their queues.
-pub(crate) fn contacts(
-    filter: Filter,
-    limit: usize,
-    from: Option<Standing>,
-) -> impl FnMut(View<'_>, &Look) -> Seen<Contact, Standing> {
-    let mut cursor = Cursor::Begin;
-    // The first of those that are asked for, and one more.
-    let mut first: BTreeMap<Standing, ContactId> = BTreeMap::new();
-    let (mut rows, mut bytes) = (Vec::new(), 0);
-    move |view, look| {
-        let state = view.machine.queue();
-        let wanted = match &filter.queue {
-            None => None,
-            Some(name) => match state.queue_named(view.tenant, name) {
-                Some(queue) => Some(queue.id),
-                None => return Err(refused(QueueRejection::QueueMustExist(name.clone()))),
-            },
-        };
-        let listener = match &filter.messages {
-            Some(Messages::For(name)) => {
-                let missing = || refused(QueueRejection::AgentMustExist(name.clone()));
-                Some(state.agent_named(view.tenant, name).ok_or_else(missing)?)
-            }
-            Some(Messages::All) | None => None,
-        };
-        let is_message = |row: &Row| {
-            let visit = view.machine.visits().get(&row.id);
-            visit.is_some_and(|visit| matches!(visit.state, VisitState::Message { .. }))
-                && listener.is_none_or(|listener| match row.state {
-                    ContactState::Connected { agent, .. } => agent == listener.id,
-                    _ => listener.may_hear(row),
-                })
-        };
-        let all = cursor.each(look, state.contacts(), |row| {
-            let at = (row.queue, row.wait_key());
-            let is_own = row.tenant == view.tenant && wanted.is_none_or(|id| row.queue == id);
-            let is_wanted = is_own
-                && (!filter.held_too_long || view.is_held_too_long(row))
-                && (filter.messages.is_none() || is_message(row));
-            if is_wanted && from.is_none_or(|from| at >= from) {
-                first.insert(at, row.id);
-                if first.len() > limit + 1 {
-                    first.pop_last();
-                }
-            }
-        });
-        if !all {
-            return Ok(None);
-        }
-        while rows.len() < limit {
-            let Some((at, id)) = first.pop_first() else { break };
-            // Who has left in the meantime is in no list.
-            let Some(row) = state.contacts().get(&id) else { continue };
-            let mut shown = view.contact(row);
-            if filter.messages.is_some() {
-                shown.visit = Visited::live(view, id).as_ref().map(Visited::shown);
-            }
-            bytes += shown.encoded_len() + 6;
-            if bytes > PAGE_BYTES_MAX && !rows.is_empty() {
-                first.insert(at, id);
-                break;
-            }
-            rows.push(shown);
-            if look.is_over() {
-                return Ok(None);
-            }
-        }
-        let next = first.first_key_value().map(|(at, _)| *at);
-        Ok(Some(Found { rows: std::mem::take(&mut rows), next }))
-    }
-}
-
-fn write_standing((queue, key): Standing) -> String {
-    let WaitKey { effective_arrival_ms, arrival, ordinal, group } = key;
-    format!("{}.{effective_arrival_ms}.{}.{}.{}", queue.0, arrival.0, ordinal.0, group.0)
-}
-
-fn read_standing(text: &str) -> Option<Standing> {
-    let mut parts = text.split('.');
-    let mut next = || parts.next();
-    let queue = QueueId(next()?.parse().ok()?);
-    let key = WaitKey {
-        effective_arrival_ms: next()?.parse().ok()?,
-        arrival: ClusterTime(next()?.parse().ok()?),
-        ordinal: Ordinal(next()?.parse().ok()?),
-        group: GroupId(next()?.parse().ok()?),
-    };
-    next().is_none().then_some((queue, key))
 }
 
 /// A live contact, if it is this tenant's; one of another is none.

@@ -20,14 +20,19 @@ use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
 use tandem_routing::{
     entity::{ContactState, EndReason},
-    name::{CallerNumber, Name},
+    name::Name,
     time::ClusterTime,
     versions::INTEGRATIONS_SINCE,
 };
 use tokio::runtime::Handle;
 use tonic::Status;
 
-use super::{contact_id, explain::Subject, history_row};
+use super::{
+    contact_id,
+    explain::Subject,
+    history_row,
+    wanted::{Matching, WantedCaller, range_ms},
+};
 use crate::{
     access::notes::Refused,
     api::{
@@ -104,6 +109,29 @@ impl Scan {
         })
     }
 
+    /// Hands out those with these ordinals, the highest first, until `each` has enough.
+    pub(super) fn run_over(
+        &self,
+        store: &Store,
+        ordinals: &[Range<u64>],
+        mut each: impl FnMut(EndedContact, Record) -> ControlFlow<()>,
+    ) -> Result<(), StoreError> {
+        let mut flow = ControlFlow::Continue(());
+        for ordinals in ordinals.iter().rev() {
+            let (from, to) = (key(ordinals.start), key(ordinals.end));
+            store.history_scan((&from, &to), Order::Falling, |_, value| {
+                if let Some((row, record)) = self.read(value) {
+                    flow = each(row, record);
+                }
+                flow
+            })?;
+            if flow.is_break() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
     fn not_too_late(&self, store: &Store) -> Result<Unread, StoreError> {
         let mut unread = self.lanes.clone();
         for lane in &mut unread.0 {
@@ -145,13 +173,15 @@ impl Scan {
 }
 
 /// Which records a search wants, and how it shows them.
-struct Wanted {
+pub(super) struct Wanted {
     tenants: BTreeMap<TenantId, String>,
     queue: Option<Name>,
     agent: Option<Name>,
     outcome: Option<Name>,
     direction: Option<&'static str>,
-    spellings: Option<Vec<CallerNumber>>,
+    caller: Option<WantedCaller>,
+    waited_ms: Range<u64>,
+    talked_ms: Range<u64>,
     numbers: api::CallerNumbers,
     ended_utc_ms: Range<u64>,
     /// What has ended before was a former agent's.
@@ -163,7 +193,24 @@ fn is_like(wanted: &Name, name: &str) -> bool {
 }
 
 impl Wanted {
-    fn shown(
+    /// All records of one caller, with their notes.
+    pub(super) fn of_caller(tenants: BTreeMap<TenantId, String>, caller: WantedCaller) -> Self {
+        Self {
+            tenants,
+            queue: None,
+            agent: None,
+            outcome: None,
+            direction: None,
+            caller: Some(caller),
+            waited_ms: range_ms(None),
+            talked_ms: range_ms(None),
+            numbers: api::CallerNumbers::Shown,
+            ended_utc_ms: 0..u64::MAX,
+            since: ClusterTime(0),
+        }
+    }
+
+    pub(super) fn shown(
         &self,
         store: &Store,
         row: &EndedContact,
@@ -185,7 +232,9 @@ impl Wanted {
                 .as_ref()
                 .is_none_or(|agent| way.has_agent(agent.as_str()) || placed_by == Some(agent))
             && self.direction.is_none_or(|wanted| wanted == direction)
-            && self.spellings.as_ref().is_none_or(|spellings| contact.caller.is_among(spellings));
+            && self.waited_ms.contains(&contact.wait_and_talk(row.ended).0.0)
+            && self.talked_ms.contains(&way.talked().0)
+            && self.caller.as_ref().is_none_or(|wanted| wanted.fits(&contact.caller));
         let Some(tenant) = self.tenants.get(&contact.tenant).filter(|_| is_wanted) else {
             return Ok(None);
         };
@@ -257,6 +306,8 @@ impl Api {
             Ok((view.tenant, tenants))
         };
         let (as_of, (tenant, tenants)) = self.look(&asked.tenant, asked.consistency, look).await?;
+        let matching =
+            if asked.match_last_digits { Matching::LastDigitsToo } else { Matching::Whole };
         let wanted = Wanted {
             tenants,
             queue: name_if_any("queue", &asked.queue)?,
@@ -272,17 +323,16 @@ impl Api {
                     )
                 })
                 .transpose()?,
-            spellings: match asked.caller.as_str() {
-                "" => None,
-                caller => Some(self.spellings_of(&asked.tenant, caller).await?),
-            },
+            caller: self.wanted_caller(&asked.tenant, &asked.caller, matching).await?,
+            waited_ms: range_ms(asked.waited),
+            talked_ms: range_ms(asked.talked),
             numbers: asked.caller_numbers(),
             ended_utc_ms: asked.ended_from_utc_ms..ended_to_ms,
             since: self.own_since()?,
         };
-        if wanted.spellings.is_some() || wanted.numbers == api::CallerNumbers::Shown {
+        if wanted.caller.is_some() || wanted.numbers == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;
-            let what = if wanted.spellings.is_some() { "of one caller" } else { "shown" };
+            let what = if wanted.caller.is_some() { "of one caller" } else { "shown" };
             let tenant = if asked.all_tenants { TenantId::CLUSTER } else { tenant };
             self.note_reading(
                 tenant,
@@ -366,16 +416,13 @@ impl Api {
         let known = outcome_of(&*self.core()?, id).await?.map(|known| (known.code, known.note));
         let (known_code, known_note) = known.unwrap_or_default();
         let code = if asked.code.is_some() { code } else { known_code };
-        let note = match asked.note {
-            Some(note) if is_erased && !note.is_empty() => {
-                return Err(Status::failed_precondition(format!(
-                    "the caller of {id} was erased, so it takes no note; give only the code"
-                )));
-            }
-            Some(note) => note,
-            None if is_erased => String::new(),
-            None => known_note,
-        };
+        let kept_note = if is_erased { String::new() } else { known_note };
+        let note = with_paragraph(asked.note.unwrap_or(kept_note), asked.added_note.trim());
+        if is_erased && !note.is_empty() {
+            return Err(Status::failed_precondition(format!(
+                "the caller of {id} was erased, so it takes no note; give only the code"
+            )));
+        }
         let (outcome, ended) =
             (Outcome { contact: id, tenant, code, note }, ended.map(|row| row.ended));
         let command = if has_events {
@@ -385,6 +432,14 @@ impl Api {
         };
         self.propose(command.into(), asked.idempotency_key).await.map(drop)
     }
+}
+
+/// A request that is repeated finds its paragraph at the end, and so proposes the same command as before.
+fn with_paragraph(note: String, added: &str) -> String {
+    if added.is_empty() || note == added || note.ends_with(&format!("\n\n{added}")) {
+        return note;
+    }
+    if note.is_empty() { added.to_owned() } else { format!("{note}\n\n{added}") }
 }
 
 pub(crate) async fn outcome_of(core: &Core, id: ContactId) -> Result<Option<Outcome>, Status> {
@@ -416,4 +471,16 @@ impl Subject {
 /// The direction of a contact, as the API says it.
 pub(crate) fn direction(outgoing: Option<&About>) -> &'static str {
     outgoing.map_or("incoming", |about| about.kind.word())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a paragraph is added once, also when its request comes twice.
+    #[test]
+    fn a_note_grows_by_paragraphs() {
+        let added = ["no refund", "no refund", "refund", "refund", ""];
+        assert_eq!(added.into_iter().fold(String::new(), with_paragraph), "no refund\n\nrefund");
+    }
 }

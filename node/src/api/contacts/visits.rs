@@ -173,5 +173,9 @@ pub(crate) fn mark(mark: &Mark) -> api::TrailMark {
         Mark::CallerHungUp => "caller-hung-up",
         Mark::HungUpOn => "hung-up-on",
     };
-    api::TrailMark { at_ms: 0, kind: kind.to_owned(), text: mark.to_string() }
+    let (flow, step) = match mark {
+        Mark::Entered { flow, step } => (flow.clone(), step.clone()),
+        _ => <_>::default(),
+    };
+    api::TrailMark { at_ms: 0, kind: kind.to_owned(), text: mark.to_string(), flow, step }
 }

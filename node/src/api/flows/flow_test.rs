@@ -129,7 +129,7 @@ impl FlowTest {
 }
 
 fn marks(happening: Happening, prompts: &Prompts) -> Vec<api::TrailMark> {
-    let note = |text| api::TrailMark { at_ms: 0, kind: "note".to_owned(), text };
+    let note = |text| api::TrailMark { kind: "note".to_owned(), text, ..<_>::default() };
     match happening {
         Happening::Mark(mark) => vec![visits::mark(&mark)],
         Happening::Heard(phrases, language) => {

@@ -142,6 +142,7 @@ impl Gate {
                 own.refusals.keep(core()),
                 own.streaming.keep(core()),
                 own.live.keep(core()),
+                own.live.watch_relays(core(), own.membership.config()),
                 webhooks::keep(&own, core())
             );
         });

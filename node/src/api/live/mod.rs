@@ -2,11 +2,16 @@
 //! differs from the last picture that it got. A slow reader so skips pictures, and holds up nobody.
 
 mod picture;
+mod troubles;
 
-use std::{pin::Pin, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{Stream, stream};
-use tandem_cluster::ids::TenantId;
+use parking_lot::Mutex;
+use tandem_cluster::{
+    ids::{NodeId, TenantId},
+    node::NodeState,
+};
 use tandem_proto::api::v1 as api;
 use tokio::{
     sync::{Notify, watch},
@@ -16,7 +21,12 @@ use tonic::{Request, Response, Status};
 
 use self::picture::{Picture, TREND_EVERY_MS, TenantPicture};
 use super::Api;
-use crate::{cluster::consensus::Core, rpc::center_server::Center, ticks};
+use crate::{
+    cluster::{consensus::Core, status::takes_calls},
+    node_config::Config,
+    rpc::center_server::Center,
+    ticks,
+};
 
 pub(super) const TICK: Duration = Duration::from_millis(250);
 /// Counting takes long when the processors are busy. Then pictures are so many times that apart, which leaves the time
@@ -25,6 +35,7 @@ const APART_TIMES: u32 = 25;
 const APART_MAX: Duration = Duration::from_millis(800);
 /// A node that has heard no leader for so long tells its readers that it is cut off. An election takes less.
 const SILENT_MS_MAX: u64 = 1_200;
+const RELAYS_EVERY: Duration = Duration::from_secs(3);
 
 pub(super) type Updates<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
@@ -41,16 +52,39 @@ pub(super) fn is_cut_off(core: &Core) -> bool {
 pub(super) struct Live {
     pictures: watch::Sender<Arc<Picture>>,
     first_reader: Notify,
+    /// The nodes whose relay does not answer.
+    without_relay: Mutex<BTreeSet<NodeId>>,
 }
 
 impl Live {
+    /// The log does not know whether a relay answers, so the nodes are asked for as long as somebody watches.
+    pub(super) async fn watch_relays(&self, core: Arc<Core>, config: &Config) {
+        let mut ticks = ticks::every(RELAYS_EVERY);
+        loop {
+            ticks.tick().await;
+            if self.pictures.is_closed() {
+                self.without_relay.lock().clear();
+                continue;
+            }
+            let asked = core.store.read(|replica, _| {
+                let up = replica.0.nodes().iter().filter(|node| node.state == NodeState::Up);
+                up.map(|node| node.id).collect()
+            });
+            let answers = takes_calls::ask(&core, config, asked).await;
+            let without = answers.into_iter().filter(|(_, answer)| answer.why == "no-relay");
+            *self.without_relay.lock() = without.map(|(node, _)| node).collect();
+        }
+    }
+
     /// Takes pictures for ever. Without a reader it takes only those that the trends need.
     pub(super) async fn keep(&self, core: Arc<Core>) {
         let mut ticks = ticks::every(TICK);
         loop {
             ticks.tick().await;
             let (before, began) = (Arc::clone(&self.pictures.borrow()), Instant::now());
-            self.pictures.send_replace(Arc::new(Picture::take(&core, &before).await));
+            let without_relay = self.without_relay.lock().clone();
+            self.pictures
+                .send_replace(Arc::new(Picture::take(&core, &before, &without_relay).await));
             let apart = APART_MAX.min(began.elapsed() * APART_TIMES);
             if apart > TICK {
                 ticks.reset_at(began + apart);
@@ -138,6 +172,8 @@ impl Reader {
             trend: now.trend.iter().skip(now.trend.len() - new_points).copied().collect(),
             cluster: (self.sees_cluster && has_cluster_changed).then(|| picture.cluster.clone()),
             away_sites: if self.sees_cluster { picture.away_sites.clone() } else { Vec::new() },
+            attention: now.attention.clone(),
+            all_trunks_fail: picture.all_trunks_fail,
         }
     }
 }

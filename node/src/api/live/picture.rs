@@ -2,10 +2,11 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
 };
 
+use tandem_cluster::ids::NodeId;
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
     entity::{Queue, QueueInterval},
@@ -13,6 +14,7 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
+use super::troubles::{Attention, failing_trunk};
 use crate::{
     api::{
         as_of,
@@ -36,6 +38,7 @@ pub(super) struct Picture {
     pub(super) utc_ms: u64,
     pub(super) is_cut_off: bool,
     pub(super) cluster: api::ClusterSummary,
+    pub(super) all_trunks_fail: bool,
     pub(super) away_sites: Vec<api::AwaySite>,
     pub(super) tenants: BTreeMap<TenantId, TenantPicture>,
 }
@@ -48,18 +51,20 @@ pub(super) struct TenantPicture {
     /// Some of those, in the same order.
     pub(super) worst: Vec<Arc<api::Load>>,
     pub(super) trend: Arc<VecDeque<api::TrendPoint>>,
+    pub(super) attention: Vec<api::Attention>,
     lately: QueueInterval,
 }
 
 impl Picture {
     /// Counts everything. The trends go on from the picture before.
-    pub(super) async fn take(core: &Core, before: &Self) -> Self {
+    pub(super) async fn take(core: &Core, before: &Self, without_relay: &BTreeSet<NodeId>) -> Self {
         // One time for all looks, so that the beginning of a wait comes out the same in every picture.
         let (now, utc_ms) = (core.clock.now(), core.utc().0);
         let index = core.view(|_, applied| applied.map_or(0, |applied| applied.index));
         let (mut census, mut queues, mut count_sites) = (Census::default(), Cursor::Begin, sites());
         let mut tenants: BTreeMap<TenantId, TenantPicture> =
             BTreeMap::from([(TenantId::DEFAULT, <_>::default())]);
+        let mut attention = Attention::default();
         let sites = loop {
             let found = core.view(|replica, _| {
                 let (view, look) = (View::of_cluster(&replica.0, now), Look::begin());
@@ -74,9 +79,19 @@ impl Picture {
                 None => tokio::task::yield_now().await,
             }
         };
+        while !core.view(|replica, _| {
+            let view = View::of_cluster(&replica.0, now);
+            attention.go_on(view, &Look::begin(), &census.held_too_long, utc_ms)
+        }) {
+            tokio::task::yield_now().await;
+        }
+        for (id, calls) in attention.by_tenant() {
+            tenants.entry(id).or_default().attention = calls;
+        }
         for (id, staff) in &census.tenants {
             let totals = &mut tenants.entry(*id).or_default().totals;
             (totals.agents_ready, totals.agents_logged_in) = (staff.ready, staff.logged_in);
+            totals.agents_without_phone = staff.without_phone;
         }
         for (id, tenant) in &mut tenants {
             tenant.finish(before.tenants.get(id), now, utc_ms);
@@ -85,12 +100,32 @@ impl Picture {
         let mut status = api::StatusReply { nodes, ..<_>::default() };
         cluster::add_raft(core, &mut status);
         status.nodes.retain(|node| node.state != "removed");
+        for node in status.nodes.iter_mut().filter(|node| without_relay.contains(&NodeId(node.id)))
+        {
+            (node.takes_calls, node.takes_calls_why) = ("no".to_owned(), "no-relay".to_owned());
+        }
+        let (trunks, failing_trunks) = core.view(|replica, _| {
+            let trunks = replica.0.queue().trunks();
+            (
+                trunks.len(),
+                trunks.filter_map(|row| failing_trunk(&replica.0, row)).collect::<Vec<_>>(),
+            )
+        });
+        let all_trunks_fail = trunks > 0 && failing_trunks.len() == trunks;
         let is_cut_off = super::is_cut_off(core);
         let as_of = as_of(core, index, now.0);
         let cut_off = is_cut_off || as_of.alone.is_some();
         let quorum = Some(api::Quorum { cut_off, ..cluster::quorum::of(&status.nodes) });
-        let cluster = api::ClusterSummary { sites, nodes: status.nodes, quorum };
-        Self { as_of, utc_ms, is_cut_off, cluster, away_sites: cluster::away_sites(core), tenants }
+        let cluster = api::ClusterSummary { sites, nodes: status.nodes, quorum, failing_trunks };
+        Self {
+            as_of,
+            utc_ms,
+            is_cut_off,
+            cluster,
+            all_trunks_fail,
+            away_sites: cluster::away_sites(core),
+            tenants,
+        }
     }
 }
 

@@ -17,13 +17,15 @@ use tandem_cluster::{
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
-use tandem_routing::name::{CallerNumber, Name};
+use tandem_routing::name::Name;
 use tonic::Status;
 
 use super::shown;
 use crate::{
     api::{
-        Api, HISTORY_PAGE_WITHIN, name_if_any,
+        Api, HISTORY_PAGE_WITHIN,
+        contacts::wanted::{Matching, WantedCaller, range_ms},
+        name_if_any,
         paging::{Cursor, Look, Page},
         read::View,
     },
@@ -44,19 +46,21 @@ struct Wanted {
     utc_ms: Range<u64>,
     queue: Option<Name>,
     agent: Option<Name>,
-    spellings: Option<Vec<CallerNumber>>,
+    caller: Option<WantedCaller>,
+    length_ms: Range<u64>,
     only_held: bool,
 }
 
 impl Wanted {
-    fn fits(&self, Made { about, scenes, .. }: &Made, entry: &Entry) -> bool {
+    fn fits(&self, Made { about, scenes, length, .. }: &Made, entry: &Entry) -> bool {
         let is_like =
             |wanted: &Name, name: &Name| wanted.as_str().eq_ignore_ascii_case(name.as_str());
         let has = |fits: &dyn Fn(&Scene) -> bool| scenes.iter().any(|(_, scene)| fits(scene));
         about.tenant == self.tenant
             && self.utc_ms.contains(&about.began.0)
             && (entry.is_held || !self.only_held)
-            && self.spellings.as_ref().is_none_or(|spellings| about.caller.is_among(spellings))
+            && self.length_ms.contains(&length.0)
+            && self.caller.as_ref().is_none_or(|wanted| wanted.fits(&about.caller))
             && self.agent.as_ref().is_none_or(|wanted| {
                 has(&|scene| matches!(scene, Scene::Agent(Some(agent)) if is_like(wanted, agent)))
             })
@@ -128,6 +132,8 @@ impl Api {
             Ok(is_seen.then_some(view.tenant))
         };
         let (as_of, tenant) = self.survey(&asked.tenant, asked.consistency, gather).await?;
+        let matching =
+            if asked.match_last_digits { Matching::LastDigitsToo } else { Matching::Whole };
         let wanted = Wanted {
             tenant,
             utc_ms: asked.from_utc_ms..if asked.to_utc_ms == 0 {
@@ -137,13 +143,11 @@ impl Api {
             },
             queue: name_if_any("queue", &asked.queue)?,
             agent: name_if_any("agent", &asked.agent)?,
-            spellings: match asked.caller.as_str() {
-                "" => None,
-                caller => Some(self.spellings_of(&asked.tenant, caller).await?),
-            },
+            caller: self.wanted_caller(&asked.tenant, &asked.caller, matching).await?,
+            length_ms: range_ms(asked.length),
             only_held: asked.held,
         };
-        if wanted.spellings.is_some() {
+        if wanted.caller.is_some() {
             self.require(Right::CallerNumbers)?;
             self.note_reading(
                 tenant,

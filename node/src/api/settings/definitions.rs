@@ -1,7 +1,7 @@
 //! The definitions of settings and their values, for clients that make forms.
 
 use tandem_proto::api::v1 as api;
-use tandem_routing::settings::{Kind, Need, Preset, Setting, Shape, Value};
+use tandem_routing::settings::{Kind, Need, Preset, Setting, Shape, Syntax, Value};
 
 pub(super) fn all() -> api::SettingDefinitions {
     let kind = |kind: Kind| api::SettingDefinition {
@@ -33,6 +33,9 @@ fn of_shape(shape: &Shape) -> api::SettingDefinition {
         Shape::Whole(min, max) => api::SettingDefinition { min, max, ..plain("whole") },
         Shape::Millis(min, max) => api::SettingDefinition { min, max, ..plain("millis") },
         Shape::Text(max) => holding("text", max, Vec::new()),
+        Shape::Written(Syntax::Prompt) => {
+            api::SettingDefinition { kind: "prompt".to_owned(), ..plain("text") }
+        }
         Shape::Written(_) => plain("text"),
         Shape::Name(kind) => {
             api::SettingDefinition { kind: kind.map_or("", Kind::word).to_owned(), ..plain("name") }

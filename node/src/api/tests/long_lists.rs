@@ -16,13 +16,14 @@ use tandem_routing::{
 use tonic::Status;
 
 use crate::api::{
-    center::{agents, callers, queues, retire, sites, skills},
+    center::{agent_list, callers, queues, retire, sites, skills},
     cluster,
     contacts::{
-        self,
         explain::{self, Subject},
+        list,
     },
     paging::{Look, Page, at_once, looks},
+    ranking::{Direction, Sorting},
     read::View,
     statistics::{self, Span},
     tests::fixture::{Log, name},
@@ -83,8 +84,18 @@ fn no_reading_holds_decisions_up() {
     let retire = api::RetireQueueRequest { name: "n00".to_owned(), ..<_>::default() };
     lets_go(view, 4, || queues::statuses(Page::whole()));
     lets_go(view, 1, || queues::numbers(Page::whole()));
-    lets_go(view, 1, || agents::agents(<_>::default(), Page::whole()));
-    lets_go(view, 1, || contacts::contacts(<_>::default(), 100, None));
+    lets_go(view, 1, || agent_list::agents(<_>::default(), Page::whole()));
+    lets_go(view, 1, || list::contacts(<_>::default(), 100, None));
+    let (direction, rows_max) = (Direction::Descending, ROWS);
+    lets_go(view, 2, || {
+        agent_list::sorted(
+            <_>::default(),
+            Sorting { by: agent_list::SortBy::Name, direction, rows_max },
+        )
+    });
+    lets_go(view, 2, || {
+        list::sorted(<_>::default(), Sorting { by: list::SortBy::Waited, direction, rows_max })
+    });
     lets_go(view, 2, sites::sites);
     lets_go(view, 2, cluster::totals);
     lets_go(view, 5, || skills::skills(None));
@@ -96,6 +107,29 @@ fn no_reading_holds_decisions_up() {
     // Rows are read, then shown.
     lets_go(view, 4, || statistics::intervals(None, Span::Last(99), Page::whole()));
     lets_go(view, ROWS / 2, || statistics::of_agents(None, Span::Last(99), Page::whole()));
+}
+
+// Goal: a sorted list begins with the true first row, however few rows are asked for, and says how many there are. Agents who
+// are logged out have been in no state, and come last in both directions.
+#[test]
+fn lists_are_sorted_before_they_are_cut() {
+    let mut log = center();
+    for agent in ["n00", "n19"].map(name) {
+        log.queue(Command::LogOut { tenant: TenantId::DEFAULT, agent });
+    }
+    let view = log.view(TenantId::DEFAULT_NAME);
+    for (direction, agents, called) in [
+        (Direction::Descending, ["n01", "n02"], ["n00", "n01"]),
+        (Direction::Ascending, ["n18", "n17"], ["n19", "n18"]),
+    ] {
+        let sorting = Sorting { by: agent_list::SortBy::InState, direction, rows_max: 2 };
+        let found = at_once(view, agent_list::sorted(<_>::default(), sorting)).expect("agents");
+        assert_eq!(Vec::from_iter(found.rows.iter().map(|row| &row.name)), agents);
+        assert_eq!(found.total, ROWS as u64);
+        let sorting = Sorting { by: list::SortBy::Waited, direction, rows_max: 2 };
+        let found = at_once(view, list::sorted(<_>::default(), sorting)).expect("contacts");
+        assert_eq!(Vec::from_iter(found.rows.iter().map(|row| &row.called)), called);
+    }
 }
 
 // Goal: pages of figures put together are the figures, whichever time is asked for; each has as many quarters as it may.

@@ -19,8 +19,8 @@ use tandem_routing::{
 
 use crate::{
     api::{
-        center::{agents, calendars, callers, queues, rebalance, retire, skills},
-        contacts::{self, explain},
+        center::{agent_list, calendars, callers, queues, rebalance, retire, skills},
+        contacts::{self, explain, list},
         paging::{Look, Page, Seen, at_once},
         read::View,
         statistics::{self, Span},
@@ -147,11 +147,11 @@ fn everything(view: View<'_>, owner: &str) -> Vec<(&'static str, String)> {
         json("numbers", serde_json::to_string(&whole(view, queues::numbers(Page::whole())))),
         json(
             "agents",
-            serde_json::to_string(&whole(view, agents::agents(<_>::default(), Page::whole()))),
+            serde_json::to_string(&whole(view, agent_list::agents(<_>::default(), Page::whole()))),
         ),
         json(
             "contacts",
-            serde_json::to_string(&whole(view, contacts::contacts(<_>::default(), 100, None))),
+            serde_json::to_string(&whole(view, list::contacts(<_>::default(), 100, None))),
         ),
         json("contact", serde_json::to_string(&view.contact(contact))),
         json(
@@ -239,16 +239,16 @@ fn anothers_things_are_not_there() {
             "agent",
             at_once(
                 view,
-                agents::agents(
-                    agents::Filter { only: Some(name("bolt-amy")), ..<_>::default() },
+                agent_list::agents(
+                    agent_list::Filter { only: Some(name("bolt-amy")), ..<_>::default() },
                     Page::whole(),
                 ),
             )
             .err(),
             at_once(
                 view,
-                agents::agents(
-                    agents::Filter { only: Some(nowhere.clone()), ..<_>::default() },
+                agent_list::agents(
+                    agent_list::Filter { only: Some(nowhere.clone()), ..<_>::default() },
                     Page::whole(),
                 ),
             )
@@ -258,8 +258,8 @@ fn anothers_things_are_not_there() {
             "queue",
             at_once(
                 view,
-                contacts::contacts(
-                    contacts::Filter { queue: Some(name("bolt-sales")), ..<_>::default() },
+                list::contacts(
+                    list::Filter { queue: Some(name("bolt-sales")), ..<_>::default() },
                     9,
                     None,
                 ),
@@ -267,8 +267,8 @@ fn anothers_things_are_not_there() {
             .err(),
             at_once(
                 view,
-                contacts::contacts(
-                    contacts::Filter { queue: Some(nowhere.clone()), ..<_>::default() },
+                list::contacts(
+                    list::Filter { queue: Some(nowhere.clone()), ..<_>::default() },
                     9,
                     None,
                 ),
@@ -378,8 +378,8 @@ fn agents_abroad_have_no_name() {
     // Their own tenant has said whom they serve.
     let own = whole(
         log.view("acme"),
-        agents::agents(
-            agents::Filter { only: Some(name("acme-amy")), ..<_>::default() },
+        agent_list::agents(
+            agent_list::Filter { only: Some(name("acme-amy")), ..<_>::default() },
             Page::whole(),
         ),
     );

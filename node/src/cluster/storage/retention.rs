@@ -101,6 +101,10 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
                 callers.keep_up(store).await;
                 erasing::run(&core, &recordings, &mut callers).await.and(figures.run(store).await)
             }
+            Some(lookup) = core.caller_lookups.next() => {
+                callers.answer(store, lookup).await;
+                Ok(())
+            }
             _ = checks.tick() => async {
                 drop_events(store, kept_for).await?;
                 drop_audit(store).await?;

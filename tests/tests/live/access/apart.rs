@@ -69,7 +69,7 @@ async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, Strin
             json!({"start": "EVENT_START_OLDEST", "end": "EVENT_END_NOW", "caller_numbers": "CALLER_NUMBERS_SHOWN"})
         } else if name == "Statistics/Report" {
             json!({"subject": "tenant"})
-        } else if name == "Desk/Directory" {
+        } else if name == "Desk/Directory" || name == "Desk/Choices" {
             json!({})
         } else if method.input().get_field_by_name("consistency").is_some() {
             json!({"consistency": "CONSISTENCY_LINEARIZABLE"})

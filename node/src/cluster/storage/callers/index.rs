@@ -70,6 +70,11 @@ impl Index {
         })
     }
 
+    /// True once the first reading is over.
+    pub(super) const fn is_whole(&self) -> bool {
+        self.unread.is_empty()
+    }
+
     /// True when it is time for a new one. Entries outlast the rows that expire, and go only that way.
     pub(super) fn is_outgrown(&self) -> bool {
         self.unread.is_empty() && self.chains.entries() > 2 * self.entries_at_first + ENTRIES_SMALL

@@ -1,4 +1,4 @@
-//! Finds the rows of the history that name a caller, so that an erasure need not read all the others.
+//! Finds the rows of the history that name a caller, so that an erasure or a desk need not read all the others.
 //!
 //! The index belongs to this process. It is built from one reading of the history, little by little after the start, and
 //! then follows the keys that the store says it has written. So it cannot miss what an older program, a restore, a merge or
@@ -22,6 +22,7 @@ use self::{
     source::WHOLE,
 };
 use super::{Store, read_aside};
+use crate::caller_lookups::Lookup;
 
 /// Steps of the first reading that are done at a time while no erasure waits for it.
 const STEPS_UNASKED: usize = 4;
@@ -73,6 +74,24 @@ impl Callers {
             tracing::warn!(?source, "an erasure reads the whole history, because the index of callers cannot be written; check the disk of [node] data_dir");
             Vec::from([WHOLE])
         })
+    }
+
+    /// Gives no answer during the first reading, because the asker would have to read the whole history.
+    pub(super) async fn answer(&mut self, store: &Store, Lookup { spellings, answer }: Lookup) {
+        if answer.is_closed() || !self.index.as_ref().is_some_and(Index::is_whole) {
+            return;
+        }
+        // The caller's last contact may have ended a moment ago.
+        if self.step(store).await == Reading::GoesOn {
+            return;
+        }
+        let finding = self.with_index(store, move |index, _| {
+            index.find(Source::Contacts, &spellings, &BTreeSet::new())
+        });
+        if let Some(ordinals) = finding.await {
+            // An asker who has gone needs no answer.
+            answer.send(ordinals).ok();
+        }
     }
 
     /// Takes the callers of these erasures, which are done, out of the index.

@@ -1,0 +1,96 @@
+//! `Desk.CallerHistory`: what whoever speaks with a caller should know of their earlier contacts.
+
+use std::{cmp::Reverse, collections::BTreeMap, ops::ControlFlow};
+
+use tandem_cluster::audit::Thing;
+use tandem_proto::api::v1 as api;
+use tonic::Status;
+
+use super::{
+    contact_id, live,
+    records::{Scan, Wanted, outcome_of},
+    wanted::Matching,
+};
+use crate::{
+    api::{Api, access::tenant_text, read::View, tenancy::no_contact},
+    cluster::storage::Store,
+};
+
+const EARLIER_MAX: usize = 10;
+/// What programs and carriers write for a caller whom they do not know. Strangers share these, and must not share notes.
+const NOBODY: [&str; 9] = [
+    "",
+    "anonymous",
+    "guest",
+    "private",
+    "restricted",
+    "unavailable",
+    "unknown",
+    "visitor",
+    "withheld",
+];
+/// Bounds the work for a number that calls very often.
+const RECORDS_READ_MAX: usize = 1_000;
+
+impl Api {
+    pub(in crate::api) async fn history_of_caller(
+        &self,
+        asked: api::CallerHistoryRequest,
+    ) -> Result<api::CallerHistoryReply, Status> {
+        let (id, core) = (contact_id(&asked.id)?, self.core()?);
+        let look = |view: View<'_>| {
+            let caller = live(view, id)?.ok_or_else(|| no_contact(id))?.caller.clone();
+            Ok((view.tenant, tenant_text(view.machine, view.tenant), caller))
+        };
+        let (_, (tenant, tenant_name, caller)) = self.look(&asked.tenant, 0, look).await?;
+        let note = outcome_of(&core, id).await?.map(|outcome| outcome.note).unwrap_or_default();
+        let mut reply = api::CallerHistoryReply { note, ..<_>::default() };
+        let caller = if is_nobody(caller.expose()) { "" } else { caller.expose() };
+        if let Some(caller) = self.wanted_caller(&asked.tenant, caller, Matching::Whole).await? {
+            let ordinals = core.caller_lookups.ask(caller.spellings.clone()).await;
+            reply.incomplete = ordinals.is_none();
+            let wanted = Wanted::of_caller(BTreeMap::from([(tenant, tenant_name)]), caller);
+            let scan = Scan::new(self, 0..u64::MAX)?;
+            let search = move |store: &Store| {
+                let (mut found, mut read) = (Vec::new(), 0);
+                scan.run_over(store, &ordinals.unwrap_or_default(), |row, record| {
+                    found.extend(wanted.shown(store, &row, record).transpose());
+                    read += 1;
+                    if read < RECORDS_READ_MAX {
+                        return ControlFlow::Continue(());
+                    }
+                    ControlFlow::Break(())
+                })?;
+                found.into_iter().collect::<Result<Vec<_>, _>>()
+            };
+            let (earlier, has_gap) = self.read_history(search).await?;
+            reply.earlier = earlier;
+            // A site that served alone has given out ids from a lane of its own, so ids are not in the order of time.
+            reply.earlier.sort_by_key(|record| Reverse(record.began_utc_ms));
+            reply.earlier.truncate(EARLIER_MAX);
+            reply.incomplete |= has_gap;
+        }
+        if !reply.note.is_empty() || !reply.earlier.is_empty() {
+            self.note_reading(tenant, Thing::named("caller-history", id, [])).await?;
+        }
+        Ok(reply)
+    }
+}
+
+fn is_nobody(caller: &str) -> bool {
+    let user = caller.trim().split('@').next().unwrap_or_default();
+    NOBODY.iter().any(|word| word.eq_ignore_ascii_case(user))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: callers who are not known have no common history.
+    #[test]
+    fn strangers_are_nobody() {
+        let callers =
+            ["", " Unknown", "anonymous@anonymous.invalid", "guest-4711", "+442079460089"];
+        assert_eq!(callers.map(is_nobody), [true, true, true, false, false]);
+    }
+}
