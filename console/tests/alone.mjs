@@ -19,9 +19,16 @@ const now = { alone, cut_off: false, away_sites: [] };
 const asked = [];
 
 const zeros = (names) => Object.fromEntries(names.split(" ").map((name) => [name, 0]));
-const load = zeros("waiting talking ringing callbacks agents_ready offered abandoned");
+const load = zeros("callers waiting talking ringing callbacks agents_ready offered abandoned");
 const cluster = () => ({
-  sites: ["lon", "fra"].map((name) => ({ ...load, name, state: "open", agents_logged_in: 1, nodes: [`${name}-1`] })),
+  sites: ["lon", "fra"].map((name) => ({
+    ...load,
+    name,
+    state: "open",
+    weight: 1,
+    agents_logged_in: 1,
+    nodes: [`${name}-1`],
+  })),
   nodes: ["lon", "fra"].map((site) => ({ name: `${site}-1`, site, role: "voter", state: "up", takes_calls: "yes" })),
   quorum: { voters: 2, majority: 2, up: 2, spare: 0, regions_needed: [], cut_off: !!now.alone },
 });

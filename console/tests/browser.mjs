@@ -27,8 +27,15 @@ export const PAGES = [
     "drills",
     "account",
   ],
-  ...["settings", "flows", "prompts", "sheet", "document", "history"].map((tab) => `configuration?tab=${tab}`),
-  ...["users", "tokens", "audit"].map((tab) => `access?tab=${tab}`),
+  ...["settings", "flows", "prompts", "sheet", "callers", "webhooks", "document", "history"].map(
+    (tab) => `configuration?tab=${tab}`,
+  ),
+  ...["number", "agent", "calendar", "trunk", "tenant"].flatMap((kind) => [
+    `configuration?kind=${kind}`,
+    `configuration?kind=${kind}&new=yes`,
+  ]),
+  "configuration?tab=flows&new=yes",
+  ...["users", "tokens", "sign-on", "audit"].map((tab) => `access?tab=${tab}`),
 ];
 
 export const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-proxy-server"] });
@@ -36,6 +43,8 @@ export const browser = await chromium.launch({ executablePath: "/usr/bin/chromiu
 export class Person {
   /** What the browser has logged as errors. */
   errors = [];
+  /** Clicks and filled fields. A choice from a list counts as two. */
+  actions = 0;
 
   constructor(page) {
     this.page = page;
@@ -49,17 +58,26 @@ export class Person {
     Person.last = this;
   }
 
-  static async signIn(name, options = {}) {
+  static async signIn(name, { password = PASSWORD, ...options } = {}) {
     const context = await browser.newContext({
       ignoreHTTPSErrors: true,
       viewport: { width: 1366, height: 768 },
       locale: "en-GB",
       ...options,
     });
+    // Nobody listens, so the tones that the page begins are counted.
+    await context.addInitScript(() => {
+      const { start } = OscillatorNode.prototype;
+      globalThis.tones = 0;
+      OscillatorNode.prototype.start = function (at) {
+        globalThis.tones += 1;
+        start.call(this, at);
+      };
+    });
     const person = new Person(await context.newPage());
     await person.page.goto(CONSOLE);
     await person.type("User", name);
-    await person.type("Password", PASSWORD);
+    await person.type("Password", password);
     await person.page.keyboard.press("Enter");
     await person.sees(/^Live, /);
     return person;
@@ -92,13 +110,21 @@ export class Person {
 
   async press(name, within = this.within) {
     const exact = typeof name === "string";
+    this.actions += 1;
     await this.reach(
       within.getByRole("button", { name, exact, disabled: false }).or(within.getByRole("link", { name, exact })),
     );
     await this.page.keyboard.press("Enter");
   }
 
+  async tick(label) {
+    this.actions += 1;
+    await this.reach(this.within.getByRole("checkbox", { name: label }));
+    await this.page.keyboard.press("Space");
+  }
+
   async type(label, text) {
+    this.actions += 1;
     await this.reach(this.within.getByLabel(label, { exact: true }));
     await this.page.keyboard.press("Control+a");
     await this.page.keyboard.insertText(text);
@@ -106,8 +132,21 @@ export class Person {
 
   /** Chooses by the first letters, as a keyboard does. */
   async choose(label, text) {
+    this.actions += 2;
     await this.reach(this.within.getByRole("combobox", { name: label }));
     await this.page.keyboard.type(text);
+  }
+
+  /** Chooses without the keyboard, where each option on the way would be chosen too. */
+  async pick(label, text) {
+    this.actions += 2;
+    await this.within.getByRole("combobox", { name: label, exact: true }).selectOption({ label: text });
+  }
+
+  async hearsAfter(act) {
+    const before = await this.page.evaluate("tones");
+    await act();
+    await this.page.waitForFunction((count) => globalThis.tones > count, before);
   }
 
   sees(text, within = this.page) {

@@ -20,7 +20,7 @@ await run(async () => {
   await ada.checkPage();
   await ada.press("Stop the drill");
   await ada.sees("It was stopped by user ada.");
-  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.press("Report", ada.row("user ada"))]);
+  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.press("Report", ada.row("ada"))]);
   assert.match(readFileSync(await download.path(), "utf8"), /site-loss of lon/);
   await ada.checkPage();
 });

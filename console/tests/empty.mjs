@@ -3,19 +3,49 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { CONSOLE, PAGES, Person, run } from "./browser.mjs";
+import { browser, CONSOLE, PAGES, Person, run } from "./browser.mjs";
 
 await run(async () => {
   const ada = await Person.signIn("ada", { colorScheme: "dark" });
   await ada.sees("has no queue yet");
-  const loaded = await ada.page.evaluate(() =>
-    performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0),
-  );
+  await ada.sees("Get to your first call");
+  const loaded = await ada.page.evaluate(() => {
+    const [{ startTime: untilMs } = { startTime: Infinity }] = performance.getEntriesByName("other pages");
+    const first = performance.getEntries().filter((entry) => entry.startTime < untilMs);
+    return first.reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0);
+  });
   console.log(`the console has loaded with ${loaded} bytes`);
   assert(loaded > 20_000 && loaded <= 150_000);
   for (const address of [...PAGES, "nowhere"]) {
     await ada.open(address);
     await ada.checkPage();
+  }
+
+  // German words are long, and Russian has other letters. Each browser is signed in by this session.
+  const storageState = await ada.page.context().storageState();
+  for (const [locale, verdict] of [
+    ["de-DE", "noch keine Warteschlange"],
+    ["ru-RU", "очередей пока нет"],
+  ]) {
+    const context = await browser.newContext({
+      ignoreHTTPSErrors: true,
+      locale,
+      storageState,
+      viewport: { width: 1366, height: 768 },
+    });
+    const guest = new Person(await context.newPage());
+    await guest.page.goto(CONSOLE);
+    await guest.sees(verdict);
+    for (const address of [
+      "center",
+      "cluster",
+      "configuration?kind=queue&new=yes",
+      "configuration?tab=flows&new=yes",
+    ]) {
+      await guest.open(address);
+      await guest.checkPage();
+    }
+    await context.close();
   }
 
   const policy = (await ada.page.request.get(CONSOLE)).headers()["content-security-policy"];

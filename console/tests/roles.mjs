@@ -35,13 +35,19 @@ async function agent(sam) {
   await amy.press("Pause recording");
   await amy.sees(/^Paused, /);
   await amy.press("Resume recording");
-  await amy.press("Ask for help");
-  await sam.open(`contacts?queue=gold&id=${(await conversation()).id}`);
-  await sam.sees("Asks for help");
+  await sam.open("reports");
+  await sam.hearsAfter(() => amy.press("Ask for help"));
+  await sam.sees("amy asks for help");
+  await until("the tab counts the request", async () => (await sam.page.title()).startsWith("(1) "));
+  await sam.checkPage();
+  await sam.press("Whisper");
+  await sam.sees("there is no agent sam");
   await sam.type("Your phone", "bob");
   await sam.press("Whisper");
-  await sam.sees("bob whispers");
-  assert.equal(await amy.page.getByText("bob whispers").count(), 0, "agents are not told");
+  await amy.sees("A supervisor has answered your request for help.");
+  await sam.open(`contacts?queue=gold&id=${(await conversation()).id}`);
+  await sam.sees("<b>Bob</b> whispers");
+  assert.equal(await amy.page.getByText("whispers").count(), 0, "agents are not told");
   await sam.checkPage();
   await sam.press("Leave");
   const isFree = async () => (await amy.call("Desk/Directory", { search: "bob" })).agents[0].free;
@@ -56,7 +62,7 @@ async function agent(sam) {
   await amy.sees("<b>Bob</b>");
   await amy.checkPage();
   await amy.press("Consult: <b>Bob</b>");
-  await amy.sees("bob (answered)");
+  await amy.sees("<b>Bob</b> (answered)");
   await amy.press("Hand the caller over");
   await until("bob has the caller", async () => (await conversation()).agent === "bob");
   const { id } = await conversation();
@@ -66,11 +72,24 @@ async function agent(sam) {
   await amy.press("Done, ready");
   await sam.call("Contacts/End", { id });
 
-  await sam.call("Contacts/Add", { to: "web", channel: "chat", from: MARKUP });
+  const chat = () => sam.call("Contacts/Add", { to: "web", channel: "chat", from: MARKUP });
+  await amy.hearsAfter(chat);
   await amy.press("Accept");
   // The second half of a double click on Accept must not finish the chat.
   await amy.page.getByRole("button", { name: "Finish" }).dispatchEvent("click", { detail: 2 });
   await amy.sees(MARKUP);
+  await amy.checkPage();
+  // The same customer comes again, and she reads what she has noted. A second note leaves the first as it is.
+  for (const note of ["wants a refund", "has the receipt"]) {
+    await amy.type("Note", note);
+    await amy.press("Save outcome");
+    await amy.sees(note, amy.page.locator(".note"));
+  }
+  await amy.press("Finish");
+  await amy.press("Done, ready");
+  await chat();
+  await amy.press("Accept");
+  await amy.sees(/^wants a refund\s\(amy, .*\)\s+has the receipt\s\(amy, /, amy.page.locator(".earlier"));
   await amy.checkPage();
   await amy.press("Finish");
   await amy.press("Done, ready");
@@ -78,9 +97,9 @@ async function agent(sam) {
   await amy.press("Play Voicemail");
   await amy.page.waitForFunction(() => document.querySelector("audio")?.duration > 1);
   await amy.press("Finish");
-  await amy.type("Reason, as lunch", "Team meeting");
+  await amy.type("Reason, as lunch", "Mittagspause für mich");
   await amy.press("Take a break");
-  await amy.sees("Not ready: team-meeting");
+  await amy.sees("Not ready: mittagspause fuer mich");
   await isRefused(amy, ["center", "reports", "access"], ["Queues/List", "Rebalance/Apply", "Agents/Release"]);
   await amy.checkPage();
   await amy.page.context().close();
@@ -91,22 +110,37 @@ async function supervisor(sam, call) {
   await sam.open(`contacts?tab=ended&queue=gold&id=${call}`);
   await sam.sees("It was offered to amy at fra");
   const stages = await sam.page.locator(".timeline li > :first-child").allInnerTexts();
-  for (const stage of ["Menu gold", "Wait gold", "Offer amy", "Talk amy", "Hold", "Consultation bob", "Talk bob"]) {
+  for (const stage of [
+    "Menu gold",
+    `Wait ${MARKUP}`,
+    "Offer amy",
+    "Talk amy",
+    "Hold",
+    "Consultation <b>Bob</b>",
+    "Talk <b>Bob</b>",
+  ]) {
     assert(
       stages.some((shown) => shown.trim() === stage),
       `${stage} in ${stages}`,
     );
   }
-  await until("the note is shown", async () => (await sam.page.getByLabel("Note").inputValue()) === FORMULA);
+  await sam.sees(FORMULA, sam.page.locator(".note"));
   await sam.checkPage();
   await sam.page.keyboard.press("Escape");
   await sam.reach(sam.page.getByLabel("Show whole numbers"));
   await sam.page.keyboard.press("Space");
-  await sam.sees(MARKUP);
+  await sam.sees(`Chat ${MARKUP}`);
   assert.match(
     await exported(sam),
-    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,'=1\+1 <b>bold<\/b>,incoming,,(,[\dT:-]+Z){2}\r\n/,
+    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,"'=1\+1 <b>bold<\/b>\n\(amy, .*\)",incoming,,(,[\dT:-]+Z){2}\r\n/,
   );
+  await sam.type("Caller", "468100");
+  await sam.row("Chat").first().waitFor({ state: "detached" });
+  await sam.sees("Call +442079468100");
+  await sam.open("contacts?tab=ended");
+  await sam.press("Talked");
+  const firstRow = sam.page.locator("tbody tr").first();
+  await until("the longest call is first", async () => (await firstRow.getAttribute("data-id")) === call);
 
   const letters = [];
   for (const from of ["first", "second"])
@@ -114,15 +148,15 @@ async function supervisor(sam, call) {
   await sam.open("center");
   await sam.sees("Contacts wait in letters, and nobody at work can take them.");
   await sam.press("letters");
-  await sam.press("To the front", sam.row(letters[1]));
+  await sam.press("To the front", sam.page.locator(`tr[data-id=${letters[1]}]`));
   await sam.sees("is now first in its line");
   assert.equal((await sam.call("Contacts/List", { queue: "letters" })).contacts[0].id, letters[1]);
   await sam.checkPage();
 
   await sam.open("agents?search=amy");
   await sam.press("amy");
-  await sam.press("Log out");
-  await sam.sees("Logged out", sam.page.locator(".panel"));
+  await sam.press("End shift");
+  await sam.sees("Off shift", sam.page.locator(".panel"));
   await sam.checkPage();
 
   await sam.open("rebalance");
@@ -143,7 +177,7 @@ async function supervisor(sam, call) {
 
   await sam.open("reports?name=gold");
   await sam.sees("What the figures mean");
-  assert.match(await exported(sam), /^\ufeffbegan,queue,offered,answered,.*\r\n[\d :-]+,gold,[12],/);
+  assert.match(await exported(sam), /^\ufeffbegan,queue,offered,answered,.*\r\n[\d :-]+,gold,[123],/);
   await isRefused(sam, ["access"], ["Config/Apply", "Sites/SetState", "Contacts/Erase"]);
   await sam.checkPage();
 }
@@ -194,15 +228,7 @@ async function administrator(call) {
     await ada.checkPage();
   }
   // A form that is sent as it came changes nothing, whatever it is of.
-  for (const thing of [
-    "queue sales",
-    "number 8000",
-    "agent amy",
-    "calendar nights",
-    "flow main",
-    "site lon",
-    "trunk spare",
-  ]) {
+  for (const thing of ["queue sales", "number 8000", "agent amy", "calendar nights", "site lon", "trunk spare"]) {
     await ada.open(`configuration?kind=${thing.replace(" ", "&name=")}`);
     await ada.page.getByRole("button", { name: "Review the change" }).click();
     await ada.sees("Everything is so already.");
@@ -210,6 +236,7 @@ async function administrator(call) {
   }
   const before = await gold();
   await ada.open("configuration?kind=queue&name=gold");
+  await ada.type("Find a setting", "ring_ms");
   await ada.type("Ring (seconds)", "25");
   const colleague = { kind: "queue", name: "gold", changes: [{ key: "description", set: "by a colleague" }] };
   assert.equal((await ada.call("Settings/Change", colleague)).status, 200);
@@ -259,7 +286,7 @@ async function administrator(call) {
   await ada.sees("vic is saved.");
   const vic = await Person.signIn("vic");
   await vic.open("configuration?kind=queue&name=gold");
-  assert(await vic.page.getByRole("spinbutton", { name: "Ring (seconds)" }).isDisabled());
+  assert(await vic.page.getByRole("spinbutton", { name: "Wrap-up (seconds)", exact: true }).isDisabled());
   await vic.checkPage();
   await ada.press("Remove", ada.row("vic"));
   await ada.sees("Remove vic");

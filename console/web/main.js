@@ -1,97 +1,146 @@
 // The console's frame: navigation, the connection, and the page that the address names.
 
 import { h, render } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call } from "./lib/api.js";
 import { center, takeUpdate } from "./lib/center.js";
 import { closeDialog, Dialog, Messages, optionsOf, select } from "./lib/controls.js";
 import { dateAndTime, timeOfDay } from "./lib/format.js";
+import { displayNames, forgetDisplayNames } from "./lib/names.js";
 import { useCall, useReading } from "./lib/reading.js";
 import { address, replace, route, tenant } from "./lib/route.js";
-import { keepSession, may, ownAgent, session } from "./lib/session.js";
+import { deskAgent, keepSession, may, ownAgent, ownName, session } from "./lib/session.js";
 import { usePart, useStore } from "./lib/store.js";
 import { alone, follow, link } from "./lib/stream.js";
-import { badge, empty, html, notice, page } from "./lib/ui.js";
-import { AccessPage } from "./pages/access/index.js";
-import { AccountPage, applyTheme } from "./pages/account.js";
-import { AgentsPage } from "./pages/agents.js";
-import { CenterPage, Wallboard } from "./pages/center.js";
-import { ClusterPage } from "./pages/cluster.js";
-import { ConfigurationPage } from "./pages/configuration/index.js";
-import { ContactsPage } from "./pages/contacts/index.js";
-import { DeskPage, deskAgent } from "./pages/desk/index.js";
-import { DrillsPage } from "./pages/drills/index.js";
-import { QueuesPage } from "./pages/queues.js";
-import { RebalancePage } from "./pages/rebalance/index.js";
-import { ReportsPage } from "./pages/reports/index.js";
+import { applyTheme } from "./lib/theme.js";
+import { badge, empty, html, loading, notice, page } from "./lib/ui.js";
+import { Attention } from "./pages/attention.js";
 import { SignIn } from "./pages/sign-in.js";
 import { t } from "./texts.js";
 
 /** @import { Alone, Calls } from "../api" */
 /** @import { View } from "./lib/ui.js" */
-/** @typedef {{ title: string, draw: () => View, needs: keyof Calls, icon?: string }} Page */
+/** @typedef {{ title: string, load: () => Promise<() => View>, needs: keyof Calls, icon?: string }} Page */
 
 /**
  * Those with an icon are in the sidebar.
  * @type {Record<string, Page>}
  */
 const PAGES = {
-  center: { title: t.center.title, draw: CenterPage, needs: "Center.Watch", icon: "M1.5 8h3l2-5 3 10 2-5h3" },
+  center: {
+    title: t.center.title,
+    load: async () => (await import("./pages/center.js")).CenterPage,
+    needs: "Center.Watch",
+    icon: "M1.5 8h3l2-5 3 10 2-5h3",
+  },
   rebalance: {
     title: t.rebalance.title,
-    draw: RebalancePage,
+    load: async () => (await import("./pages/rebalance/index.js")).RebalancePage,
     needs: "Rebalance.Preview",
     icon: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
   },
-  queues: { title: t.queues.title, draw: QueuesPage, needs: "Center.Watch", icon: "M2 4h12M2 8h8M2 12h5" },
+  queues: {
+    title: t.queues.title,
+    load: async () => (await import("./pages/queues.js")).QueuesPage,
+    needs: "Center.Watch",
+    icon: "M2 4h12M2 8h8M2 12h5",
+  },
   agents: {
     title: t.agents.title,
-    draw: AgentsPage,
+    load: async () => (await import("./pages/agents.js")).AgentsPage,
     needs: "Center.Watch",
     icon: "M5.5 5a2.5 2.5 0 1 0 5 0 2.5 2.5 0 1 0-5 0M3 14a5 4.5 0 0 1 10 0",
   },
   contacts: {
     title: t.contacts.title,
-    draw: ContactsPage,
+    load: async () => (await import("./pages/contacts/index.js")).ContactsPage,
     needs: "Contacts.Explain",
     icon: "M2.5 3h11v8H7l-3 2.5V11H2.5z",
   },
   reports: {
     title: t.reports.title,
-    draw: ReportsPage,
+    load: async () => (await import("./pages/reports/index.js")).ReportsPage,
     needs: "Statistics.Report",
     icon: "M3.5 13.5V9M8 13.5V3M12.5 13.5v-7",
   },
   desk: {
     title: t.desk.title,
-    draw: DeskPage,
+    load: async () => (await import("./pages/desk/index.js")).DeskPage,
     needs: "Desk.Watch",
     icon: "M3 9V7.5a5 5 0 0 1 10 0V9M2.5 9h2v4h-2zM11.5 9h2v4h-2z",
   },
   cluster: {
     title: t.cluster.title,
-    draw: ClusterPage,
+    load: async () => (await import("./pages/cluster.js")).ClusterPage,
     needs: "Cluster.Status",
     icon: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
   },
-  drills: { title: t.drills.title, draw: DrillsPage, needs: "Drills.List", icon: "M9 1.5 3.5 9H8l-1 5.5L12.5 7H8z" },
+  drills: {
+    title: t.drills.title,
+    load: async () => (await import("./pages/drills/index.js")).DrillsPage,
+    needs: "Drills.List",
+    icon: "M9 1.5 3.5 9H8l-1 5.5L12.5 7H8z",
+  },
   configuration: {
     title: t.configuration.title,
-    draw: ConfigurationPage,
+    load: async () => (await import("./pages/configuration/index.js")).ConfigurationPage,
     needs: "Config.Export",
     icon: "M2 4.5h12M2 11.5h12M10.5 2.5v4M5.5 9.5v4",
   },
   access: {
     title: t.access.title,
-    draw: AccessPage,
+    load: async () => (await import("./pages/access/index.js")).AccessPage,
     needs: "Users.List",
     icon: "M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2",
   },
-  wallboard: { title: t.center.wallboard, draw: Wallboard, needs: "Center.Watch" },
-  account: { title: t.account.title, draw: AccountPage, needs: "Sessions.WhoAmI" },
+  wallboard: {
+    title: t.center.wallboard,
+    load: async () => (await import("./pages/center.js")).Wallboard,
+    needs: "Center.Watch",
+  },
+  account: {
+    title: t.account.title,
+    load: async () => (await import("./pages/account.js")).AccountPage,
+    needs: "Sessions.WhoAmI",
+  },
 };
 /** Nodes come and go, and the console must know their addresses before it needs them. */
 const IDENTITY_EVERY_MS = 60_000;
+
+/** The other pages follow the first one, because the node that serves them may be lost before they are opened. */
+const OTHER_PAGES_AFTER_MS = 1_000;
+
+/** @type {Map<Page, () => View>} */
+const loadedPages = new Map();
+
+/** @param {Page} one */
+const load = async (one) => loadedPages.set(one, await one.load());
+
+function loadOtherPages() {
+  performance.mark("other pages");
+  // A page that fails now says so when somebody opens it.
+  Promise.allSettled(
+    Object.values(PAGES)
+      .filter(({ needs }) => may(needs))
+      .map(load),
+  );
+}
+
+/** @param {{ shown: Page }} props */
+function Content({ shown }) {
+  const [outcome, setOutcome] = useState("");
+  useEffect(() => {
+    load(shown).then(
+      () => setOutcome("loaded"),
+      () => setOutcome("failed"),
+    );
+    const timer = setTimeout(loadOtherPages, OTHER_PAGES_AFTER_MS);
+    return () => clearTimeout(timer);
+  }, [shown]);
+  const draw = loadedPages.get(shown);
+  if (draw) return h(draw, {});
+  return outcome === "failed" ? page({ title: shown.title }, empty(t.common.failed, t.common.reloadAdvice)) : loading();
+}
 
 function Freshness() {
   const { state, node, sinceMs } = useStore(link);
@@ -172,8 +221,13 @@ function Frame() {
     return () => stop.abort();
   }, [watches, ofTenant, all_queues]);
 
+  useStore(displayNames);
+  useEffect(() => forgetDisplayNames, []);
+  const needed = usePart(center, (now) => (watches && now?.attention.length) || 0);
   useEffect(() => {
-    document.title = `${shown?.title ?? t.common.noPage} · Tandem`;
+    document.title = `${needed > 0 ? `(${needed}) ` : ""}${shown?.title ?? t.common.noPage} · Tandem`;
+  }, [shown, needed]);
+  useEffect(() => {
     closeDialog();
     scrollTo(0, 0);
   }, [shown]);
@@ -181,7 +235,7 @@ function Frame() {
   const content = !shown
     ? page({ title: t.common.noPage }, empty(t.common.noPageAdvice))
     : may(shown.needs)
-      ? h(shown.draw, { key: `${name} ${ofTenant}` })
+      ? h(Content, { key: `${name} ${ofTenant}`, shown })
       : page({ title: shown.title }, empty(t.common.refused, t.common.refusedAdvice));
   const isBare = name === "wallboard" || ownAgent() !== "";
   return html`
@@ -192,10 +246,10 @@ function Frame() {
           ${isBare ? html`<a class="brand" href=${address("")}><img src="/icon.svg" alt="" />Tandem</a>` : html`<${Tenants} />`}
           <div class="row">
             ${(may("Center.Watch") || name === "desk") && html`<${Freshness} />`}
-            <a class="account" href=${address("account")}>${session.value?.identity.name.replace(/^\S+ | <.*/g, "")}</a>
+            <a class="account" href=${address("account")}>${ownName()}</a>
           </div>
         </header>
-        <main tabindex="-1" class=${isStale ? "not-live" : ""}><${Trouble} />${content}</main>
+        <main tabindex="-1" class=${isStale ? "not-live" : ""}><${Trouble} />${watches && html`<${Attention} isWall=${name === "wallboard"} />`}${content}</main>
       </div>
     </div>`;
 }

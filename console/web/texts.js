@@ -1,9 +1,12 @@
-// All texts of the console. A translation replaces the folder `texts`. What a node says, such as a refusal, stays English.
+// All texts of the console, in the browser's language. What a node says, such as a refusal, stays English.
 
-import * as administration from "./texts/administration.js";
-import * as center from "./texts/center.js";
-import * as operations from "./texts/operations.js";
-import * as shared from "./texts/shared.js";
-import * as words from "./texts/words.js";
+/** Each in its own words, as the choice shows them. */
+export const LANGUAGES = { en: "English", de: "Deutsch", ru: "Русский" };
+export const LANGUAGE_KEY = "tandem.language";
 
-export const t = { ...administration, ...center, ...operations, ...shared, ...words };
+const wanted = [localStorage.getItem(LANGUAGE_KEY) ?? "", ...navigator.languages].map((tag) => tag.split("-")[0] ?? "");
+const language = wanted.find((tag) => Object.hasOwn(LANGUAGES, tag)) ?? "en";
+document.documentElement.lang = language;
+
+/** @type {import("./texts/en.js").Texts} */
+export const t = (await import(`./texts/${language}.js`)).texts;

@@ -1,7 +1,8 @@
 // Calls to the JSON API. They go to one node, and on to the next when that one is lost.
 
 import { t } from "../texts.js";
-import { keepSession, session } from "./session.js";
+import { forPeople } from "./advice.js";
+import { endSession, session } from "./session.js";
 
 /** @import { Calls } from "../../api" */
 /**
@@ -79,11 +80,11 @@ export async function post(at, name, request, signal) {
   });
   if (response.ok) return response;
   // A proxy's own error page is no JSON, and counts as no answer.
-  const { code, message } = await response.json();
+  const { code, message, reason } = await response.json();
   // A wrong password in a form has this code too.
   const isOwnCheck = name.startsWith("Sessions.") && name !== "Sessions.WhoAmI";
-  if (code === "unauthenticated" && !isOwnCheck && token === session.value?.token) keepSession(null);
-  throw new Failure(code, message);
+  if (code === "unauthenticated" && !isOwnCheck && token === session.value?.token) endSession();
+  throw new Failure(code, forPeople(String(message), reason));
 }
 
 /** @param {unknown} error */

@@ -2,7 +2,7 @@
 
 import { Store } from "./store.js";
 
-/** @import { AwaySite, CenterUpdate, ClusterSummary, Load, TrendPoint } from "../../api" */
+/** @import { Attention, AwaySite, CenterUpdate, ClusterSummary, Load, TrendPoint } from "../../api" */
 /**
  * @typedef {object} Center
  * @property {number} nowMs The cluster's time.
@@ -13,6 +13,8 @@ import { Store } from "./store.js";
  * @property {ClusterSummary | undefined} cluster
  * @property {string} loneNode The node that sends this, if it serves its site alone.
  * @property {AwaySite[]} away
+ * @property {Attention[]} attention
+ * @property {boolean} allTrunksFail
  */
 
 const TREND_POINTS = 60;
@@ -30,9 +32,20 @@ export function takeUpdate(update) {
   const trend = [...(before?.trend ?? []), ...update.trend].slice(-TREND_POINTS);
   const { cluster_time_ms: nowMs, index, alone } = update.as_of;
   const loneNode = alone ? update.node : "";
-  // During an upgrade, an older node sends no such list.
-  const away = update.away_sites ?? [];
-  center.set({ nowMs, index, totals, queues, trend, cluster: update.cluster ?? before?.cluster, loneNode, away });
+  // During an upgrade, an older node sends no such lists.
+  const { away_sites: away = [], attention = [], all_trunks_fail: allTrunksFail = false } = update;
+  center.set({
+    nowMs,
+    index,
+    totals,
+    queues,
+    trend,
+    cluster: update.cluster ?? before?.cluster,
+    loneNode,
+    away,
+    attention,
+    allTrunksFail,
+  });
 }
 
 /**

@@ -53,10 +53,10 @@ function roundTop(most) {
 
 /**
  * Series over periods, as columns or as lines.
- * @param {{ label: string, periods: string[], series: Series[], show: (value: number) => string, asLines?: boolean, top?: number }} chart
+ * @param {{ label: string, periods: string[], series: Series[], show: (value: number) => string, asLines?: boolean, top?: number, height?: number }} chart
  */
-export function chart({ label, periods, series, show, asLines, top: given }) {
-  const [width, height, left, bottom] = [560, 190, 48, 166];
+export function chart({ label, periods, series, show, asLines, top: given, height = 190 }) {
+  const [width, left, bottom] = [560, 48, height - 24];
   const top =
     given ??
     roundTop(

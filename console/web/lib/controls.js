@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { t } from "../texts.js";
 import { samplesOf, wav } from "./files.js";
 import { changes } from "./reading.js";
+import { ask, asked } from "./route.js";
 import { Store, useStore } from "./store.js";
 import { html, notice } from "./ui.js";
 
@@ -52,6 +53,18 @@ function Patient({ value, set, whole, more }) {
 }
 
 /** @typedef {(value: string, set: (value: string) => void, more?: Attributes) => View} Input */
+
+/**
+ * A field whose value stands in the address under this name.
+ * @param {string} label
+ * @param {string} name
+ * @param {Input} [control]
+ */
+export const filter = (label, name, control = input) =>
+  field(
+    label,
+    control(asked(name), (value) => ask({ [name]: value })),
+  );
 
 /** @type {Input} */
 export const dateInput = (value, set) => h(Patient, { value, set, whole: /^2\d{3}-/, more: { type: "date" } });
@@ -176,6 +189,12 @@ export const action = (label, run, look = "", more = {}) => h(Action, { key: lab
 
 /** @typedef {{ submit: string, run: () => Promise<unknown>, look?: Look, isDisabled?: boolean, beside?: View }} FormProps */
 
+/**
+ * The browser says nothing about a wrong value in a field that is folded away.
+ * @param {Event} event
+ */
+const unfold = ({ target }) => target instanceof Element && target.closest("details")?.setAttribute("open", "");
+
 /** @param {FormProps & { children: View }} props */
 function Form({ submit, run, look = "primary", isDisabled, beside, children }) {
   const [reason, setReason] = useState("");
@@ -187,7 +206,7 @@ function Form({ submit, run, look = "primary", isDisabled, beside, children }) {
     start();
   };
   return html`
-    <form class="stack" onSubmit=${onSubmit}>
+    <form class="stack" onSubmit=${onSubmit} onInvalidCapture=${unfold}>
       ${children}${reason && notice(reason, "bad")}
       <div class="row"><button type="submit" class=${look} aria-busy=${isBusy} disabled=${isDisabled}>${submit}</button>${beside}</div>
     </form>`;
@@ -211,6 +230,8 @@ export const openDialog = (title, content) => dialog.set({ title, content });
 export const closeDialog = () => document.querySelector("dialog")?.close();
 
 export const cancel = () => button(t.common.cancel, closeDialog);
+
+export const close = () => button(t.common.close, closeDialog);
 
 /**
  * A form in the open dialog, which closes when its call has succeeded.

@@ -61,7 +61,7 @@ function expand(byte) {
 
 /**
  * Telephone audio of any file that the browser can play.
- * @param {File} file
+ * @param {Blob} file
  */
 export async function telephoneAudio(file) {
   const sound = await new OfflineAudioContext(1, 1, RATE).decodeAudioData(await file.arrayBuffer());

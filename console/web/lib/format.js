@@ -24,8 +24,11 @@ export function duration(ms) {
   return s < 3_600 ? `${Math.floor(s / 60)}:${seconds}` : `${count(Math.floor(s / 3_600))}:${minutes}:${seconds}`;
 }
 
-/** @param {number} utcMs */
-export const timeOfDay = (utcMs) => new Date(utcMs).toLocaleTimeString();
+/**
+ * @param {number} utcMs
+ * @param {"short" | "medium"} [timeStyle]
+ */
+export const timeOfDay = (utcMs, timeStyle = "medium") => new Date(utcMs).toLocaleTimeString(undefined, { timeStyle });
 
 /** @param {number} utcMs */
 export const dateAndTime = (utcMs) =>
@@ -60,6 +63,12 @@ export function midnight(date, daysLater = 0) {
  */
 export const word = (value) =>
   Object.hasOwn(t.words, value) ? t.words[/** @type {keyof typeof t.words} */ (value)] : value;
+
+/**
+ * The reason of a break, which is stored as one word.
+ * @param {string} reason
+ */
+export const reasonWords = (reason) => (word(reason) === reason ? reason.replaceAll("-", " ") : word(reason));
 
 /**
  * Whether a contact of this direction was begun by an agent, and so has waited for nobody.

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call, failureOf, isChanging } from "./api.js";
-import { Store, useStore } from "./store.js";
+import { Store, usePart } from "./store.js";
 
 /** @import { Calls } from "../../api" */
 /** @import { Failure, Request } from "./api.js" */
@@ -18,6 +18,7 @@ import { Store, useStore } from "./store.js";
  * @typedef {object} Pace
  * @property {number} [everyMs]
  * @property {number} [afterMs]
+ * @property {boolean} [isAudited] The audit records each reading, so a change on this page does not repeat it.
  * @property {boolean} [isPreview] It waits while this page makes a change, which it would report as an obstacle to itself.
  */
 
@@ -31,14 +32,14 @@ export const changes = new Store(0);
  * @param {Pace} [pace]
  * @returns {Reading<T>}
  */
-export function useReading(question, read, { everyMs, afterMs = 0, isPreview = false } = {}) {
+export function useReading(question, read, { everyMs, afterMs = 0, isPreview = false, isAudited = false } = {}) {
   const key = JSON.stringify(question);
   const [state, setState] = useState(
     /** @type {Omit<Reading<T>, "isCurrent"> & { key: string }} */ ({ key: "", atMs: 0 }),
   );
   const latest = useRef({ key, read });
   latest.current = { key, read };
-  const changed = useStore(changes);
+  const changed = usePart(changes, (count) => (isAudited ? 0 : count));
   // A change is a reason to read again.
   useEffect(() => {
     if (key === "null") return;

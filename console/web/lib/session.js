@@ -1,5 +1,6 @@
 // Who is signed in. All tabs share the session, and no other site can read it.
 
+import { asked } from "./route.js";
 import { Store } from "./store.js";
 
 /** @import { Calls, Identity } from "../../api" */
@@ -23,6 +24,22 @@ export function keepSession(value) {
   session.set(value);
 }
 
+/** Set when a node has refused the session, so that the sign-in can say why it is there. */
+export const wasEnded = new Store(false);
+
+export function endSession() {
+  wasEnded.set(true);
+  keepSession(null);
+}
+
+/**
+ * A credential as the audit names it, without the word for its kind.
+ * @param {string} credential
+ */
+export const personOf = (credential) => credential.replace(/^(user|token|certificate|sign-on) | <.*/g, "");
+
+export const ownName = () => personOf(session.value?.identity.name ?? "");
+
 /**
  * Whether the user may make a call. The node decides; this only hides what it would refuse.
  * @param {keyof Calls} name
@@ -33,6 +50,9 @@ export const seesNumbers = () => session.value?.identity.grant?.rights.includes(
 
 /** The agent as whom the user works; empty for other roles. */
 export const ownAgent = () => session.value?.identity.grant?.agent ?? "";
+
+/** A supervisor can open any agent's desk. */
+export const deskAgent = () => ownAgent() || asked("agent");
 
 const unsavedKey = (/** @type {string} */ id) => `tandem.unsaved ${session.value?.identity.name} ${id}`;
 
@@ -47,5 +67,15 @@ export const unsaved = (id) => JSON.parse(sessionStorage.getItem(unsavedKey(id))
  * @param {string} id
  * @param {object | null} typed
  */
-export const keepUnsaved = (id, typed) =>
-  typed ? sessionStorage.setItem(unsavedKey(id), JSON.stringify(typed)) : sessionStorage.removeItem(unsavedKey(id));
+export function keepUnsaved(id, typed) {
+  sessionStorage.removeItem(unsavedKey(id));
+  try {
+    if (typed) sessionStorage.setItem(unsavedKey(id), JSON.stringify(typed));
+  } catch {
+    // The tab's storage takes a few megabytes. What is larger stays on the page, and the browser asks before it leaves.
+    addEventListener("beforeunload", askBeforeLeaving);
+  }
+}
+
+/** @param {Event} event */
+const askBeforeLeaving = (event) => event.preventDefault();

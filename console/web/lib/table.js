@@ -15,6 +15,7 @@ import { html } from "./ui.js";
  * @property {(row: T) => View} cell
  * @property {"number" | "actions" | "wide"} [kind]
  * @property {(row: T) => number | string} [sort] Numbers begin with the largest, texts with A.
+ * @property {string} [sortBy] What the node calls this order, for a list that it sorts before it cuts it.
  * @property {string} [about] What the figure means.
  */
 /**
@@ -30,14 +31,36 @@ import { html } from "./ui.js";
 
 const ROWS_DRAWN = 50;
 
+/** @param {{ title: string, sortBy?: string }} column */
+const keyOf = ({ title, sortBy }) => sortBy ?? title;
+
+/**
+ * @template T
+ * @param {(Column<T> | false)[]} columns
+ */
+const sortedColumn = (columns) =>
+  columns.filter((column) => column !== false).find((column) => keyOf(column) === asked("sort"));
+
+/**
+ * The order that the user has chosen, as a request to the node says it.
+ * @template T
+ * @param {(Column<T> | false)[]} columns
+ */
+export function askedOrder(columns, usual = "") {
+  const column = sortedColumn(columns);
+  if (!column?.sortBy) return { sort_by: usual, descending: false };
+  return { sort_by: column.sortBy, descending: (column.kind === "number") !== (asked("order") === "reverse") };
+}
+
 /**
  * @template T
  * @param {T[]} rows
  * @param {Column<T>[]} columns
  */
 function sorted(rows, columns) {
-  const by = columns.find((column) => column.title === asked("sort"))?.sort;
-  if (!by) return rows;
+  const column = sortedColumn(columns);
+  const by = column?.sort;
+  if (!by || column.sortBy) return rows;
   const sign = asked("order") === "reverse" ? -1 : 1;
   return rows.toSorted((one, other) => {
     const [a, b] = [by(one), by(other)];
@@ -54,9 +77,12 @@ function sorted(rows, columns) {
  * @template T
  * @param {Column<T>} column
  */
-function heading({ title, kind, sort, about }) {
-  const [isSorted, isReverse] = [asked("sort") === title, asked("order") === "reverse"];
-  const turn = () => ask({ sort: isSorted && isReverse ? "" : title, order: isSorted && !isReverse ? "reverse" : "" });
+function heading(column) {
+  const { title, kind, about } = column;
+  const sort = column.sort ?? column.sortBy;
+  const [isSorted, isReverse] = [asked("sort") === keyOf(column), asked("order") === "reverse"];
+  const turn = () =>
+    ask({ sort: isSorted && isReverse ? "" : keyOf(column), order: isSorted && !isReverse ? "reverse" : "" });
   const text = html`<span class=${kind === "actions" ? "unseen" : ""}>${title}</span>`;
   return html`
     <th scope="col" class=${kind} title=${about} aria-sort=${sort && isSorted ? (isReverse === (kind === "number") ? "ascending" : "descending") : undefined}>
@@ -85,7 +111,7 @@ function Table({ label, columns: given, rows, id, none, selected }) {
   before.current = shown;
   if (shown.length === 0) return none;
   const line = (/** @type {T} */ row) => html`
-    <tr key=${id(row)} class=${present.has(id(row)) ? (id(row) === selected ? "selected" : "") : "gone"}>
+    <tr key=${id(row)} data-id=${id(row)} class=${present.has(id(row)) ? (id(row) === selected ? "selected" : "") : "gone"}>
       ${columns.map(({ cell, kind }) => html`<td class=${kind}>${cell(row)}</td>`)}
     </tr>`;
   return html`

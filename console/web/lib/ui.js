@@ -7,6 +7,7 @@ import { t } from "../texts.js";
 import { timeOfDay } from "./format.js";
 import { changes } from "./reading.js";
 import { address, ask, route, tenant } from "./route.js";
+import { ownAgent } from "./session.js";
 
 /** @import { Reading } from "./reading.js" */
 /** @typedef {import("preact").ComponentChildren} View */
@@ -25,7 +26,7 @@ export const page = ({ title, about, command, actions }, content) => html`
     <div class="row">${actions}</div>
   </header>
   <div class="stack">${content}</div>
-  ${command && commandLine(tenant() ? `${command} --tenant ${tenant().replace(/[^\w.+-]/g, "")}` : command)}`;
+  ${command && !ownAgent() && commandLine(tenant() ? `${command} --tenant ${tenant().replace(/[^\w.+-]/g, "")}` : command)}`;
 
 /** @param {string} command */
 const commandLine = (command) =>
@@ -143,4 +144,5 @@ function Panel({ title, closes, children }) {
  * @param {string} closes The value in the address that selects them.
  * @param {View} children
  */
-export const panel = (title, closes, children) => h(Panel, { key: title, title, closes, children });
+export const panel = (title, closes, children) =>
+  h(Panel, { key: route.value.query.get(closes), title, closes, children });

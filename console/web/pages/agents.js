@@ -3,14 +3,17 @@
 import { change } from "../lib/api.js";
 import { center } from "../lib/center.js";
 import { action, confirmed, field, input, optionsOf, select } from "../lib/controls.js";
-import { command, count, duration, NONE, word } from "../lib/format.js";
+import { command, count, duration, NONE, reasonWords, word } from "../lib/format.js";
+import { agentName, queueName } from "../lib/names.js";
+import { nameFilter } from "../lib/pickers.js";
 import { useCall } from "../lib/reading.js";
 import { address, ask, asked, here, tenant } from "../lib/route.js";
 import { may } from "../lib/session.js";
 import { usePart } from "../lib/store.js";
-import { figure, table } from "../lib/table.js";
+import { askedOrder, figure, table } from "../lib/table.js";
 import { badge, card, empty, facts, html, loaded, page, panel } from "../lib/ui.js";
 import { t } from "../texts.js";
+import { superviseButtons } from "./contacts/supervise.js";
 
 /** @import { Agent } from "../../api" */
 /** @import { Column } from "../lib/table.js" */
@@ -24,7 +27,7 @@ export function agentState(agent) {
   if (agent.login === "logged-out") return html`<span class="muted">${word(agent.login)}</span>`;
   if (agent.work === "ready" && agent.capacity.voice && agent.device !== "registered")
     return badge(t.agents.noPhone, "warn");
-  const text = agent.reason ? `${word(agent.work)}: ${word(agent.reason)}` : word(agent.work);
+  const text = agent.reason ? `${word(agent.work)}: ${reasonWords(agent.reason)}` : word(agent.work);
   return badge(
     text,
     agent.work === "ready" ? "good" : ["not-ready", "paused", "wrap-up"].includes(agent.work) ? "" : "accent",
@@ -34,20 +37,33 @@ export function agentState(agent) {
 /** @param {Agent} agent */
 const atWork = (agent) => (agent.login === "logged-in" ? agent : undefined);
 
-/** @type {Column<Agent>[]} */
+/** @type {(Column<Agent> | false)[]} */
 const COLUMNS = [
   {
     title: t.common.agent,
-    cell: (agent) =>
-      html`<a href=${here({ agent: agent.name })}>${agent.name} <span class="muted">${agent.settings.display_name}</span></a>`,
-    sort: (agent) => agent.name,
+    cell: ({ name, settings: { display_name } }) =>
+      html`<a href=${here({ agent: name })}>${display_name || name}</a> <span class="muted">${display_name && name}</span>`,
+    sortBy: "name",
   },
-  { title: t.common.site, cell: (agent) => agent.site, sort: (agent) => agent.site },
-  { title: t.common.state, cell: agentState, sort: (agent) => agent.login + agent.work },
-  figure(t.agents.inState, (agent) => atWork(agent)?.in_state_ms, duration),
-  figure(t.figures.handled, (agent) => atWork(agent)?.tally?.contacts),
-  { title: t.queues.title, kind: "wide", cell: (agent) => agent.queues.join(", ") || NONE },
+  { title: t.common.site, cell: (agent) => agent.site, sortBy: "site" },
+  { title: t.common.state, cell: agentState, sortBy: "state" },
+  {
+    ...figure(t.agents.inState, (/** @type {Agent} */ agent) => atWork(agent)?.in_state_ms, duration),
+    sortBy: "in-state",
+  },
+  { ...figure(t.figures.handled, (/** @type {Agent} */ agent) => atWork(agent)?.tally?.contacts), sortBy: "handled" },
+  { title: t.queues.title, kind: "wide", cell: (agent) => agent.queues.map(queueName).join(", ") || NONE },
 ];
+
+/**
+ * Beside each conversation, so that hearing the longest one takes two clicks.
+ * @type {Column<Agent>}
+ */
+const LISTEN = {
+  title: t.common.actions,
+  kind: "actions",
+  cell: ({ work, contact }) => work === "busy" && contact && superviseButtons(contact, ["listen", "whisper"]),
+};
 
 /** @param {Agent} agent */
 function actions({ name, login, work }) {
@@ -56,7 +72,7 @@ function actions({ name, login, work }) {
     reply.after_contact ? t.agents.afterContact : undefined;
   if (login === "logged-out") return action(t.agents.logIn, () => change("Agents.LogIn", { ...who, ready: true }));
   const release = {
-    title: t.agents.releaseTitle(name),
+    title: t.agents.releaseTitle(agentName(name)),
     about: t.agents.releaseAbout,
     run: () => change("Agents.Release", who),
   };
@@ -74,13 +90,13 @@ function Details({ name }) {
       const contacts = [agent.contact, ...agent.at_hand.map((item) => item.contact)].filter((id) => id !== "");
       return html`
         ${facts([
-          [t.common.name, agent.settings.display_name],
+          [t.agents.userName, name],
           [t.common.state, agentState(agent)],
           [t.agents.inState, duration(atWork(agent)?.in_state_ms)],
           [t.agents.afterwards, word(agent.then)],
           [t.common.site, agent.site],
           [t.agents.phone, word(agent.device)],
-          [t.queues.title, agent.queues.join(", ")],
+          [t.queues.title, agent.queues.map(queueName).join(", ")],
           [
             t.agents.skills,
             Object.entries(agent.skills)
@@ -89,7 +105,12 @@ function Details({ name }) {
           ],
           [
             t.contacts.title,
-            contacts.length > 0 ? contacts.map((id) => html`<a href=${address("contacts", { id })}>${id}</a> `) : "",
+            contacts.length > 0
+              ? contacts.map(
+                  (id) =>
+                    html`<a href=${address("contacts", { id })}>${word(agent.at_hand.find((item) => item.contact === id)?.channel ?? "voice")}</a> `,
+                )
+              : "",
           ],
         ])}
         ${may("Agents.Release") && html`<p class="row">${actions(agent)}</p>`}
@@ -104,7 +125,12 @@ function Details({ name }) {
 
 export function AgentsPage() {
   const filter = { search: asked("search"), queue: asked("queue").trim(), site: asked("site"), state: asked("state") };
-  const list = useCall("Agents.List", { ...filter, tenant: tenant(), page_size: AGENTS_READ }, PACE);
+  const columns = [...COLUMNS, may("Conversations.Supervise") && LISTEN];
+  const list = useCall(
+    "Agents.List",
+    { ...filter, ...askedOrder(columns, "name"), tenant: tenant(), page_size: AGENTS_READ },
+    PACE,
+  );
   const sites = usePart(center, (shown) => shown?.cluster?.sites.map((site) => site.name).join(" "))?.split(" ");
   const selected = asked("agent");
   const toSheet =
@@ -114,9 +140,9 @@ export function AgentsPage() {
     : empty(t.agents.none, toSheet);
   const rows = loaded(
     list,
-    ({ agents, next_page_token }) => html`
-    ${table({ label: t.agents.title, columns: COLUMNS, rows: agents, id: (agent) => agent.name, none, selected })}
-    ${next_page_token && html`<p class="more muted">${t.common.firstOnly(count(AGENTS_READ))}</p>`}`,
+    ({ agents, total }) => html`
+    ${table({ label: t.agents.title, columns, rows: agents, id: (agent) => agent.name, none, selected })}
+    ${total > agents.length && html`<p class="more muted">${t.common.firstOf(count(agents.length), count(total))}</p>`}`,
   );
   return page(
     { title: t.agents.title, command: selected ? command("agent show", { "": selected }) : "tandem agent list" },
@@ -137,12 +163,9 @@ export function AgentsPage() {
             select(filter.site, (site) => ask({ site }), optionsOf(sites, t.common.all)),
           )
         }
-        ${field(
-          t.common.queue,
-          input(asked("queue"), (queue) => ask({ queue })),
-        )}
+        ${nameFilter("queue")}
       </div>
       ${card({ isFlush: true }, rows)}
-      ${selected && panel(selected, "agent", html`<${Details} name=${selected} />`)}`,
+      ${selected && panel(agentName(selected), "agent", html`<${Details} name=${selected} />`)}`,
   );
 }

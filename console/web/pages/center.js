@@ -1,8 +1,10 @@
 // The center at a glance: a verdict, five figures, the sites, and the queues with the worst first.
 
+import { forPeople } from "../lib/advice.js";
 import { center, longestWaitMs, worstFirst } from "../lib/center.js";
 import { bar, sparkline } from "../lib/charts.js";
-import { count, dateAndTime, duration, NONE, percent, word } from "../lib/format.js";
+import { count, dateAndTime, duration, NONE, percent, timeOfDay, word } from "../lib/format.js";
+import { agentName, queueName } from "../lib/names.js";
 import { useCall } from "../lib/reading.js";
 import { address, tenant } from "../lib/route.js";
 import { may } from "../lib/session.js";
@@ -10,6 +12,7 @@ import { useStore } from "../lib/store.js";
 import { figure, table } from "../lib/table.js";
 import { badge, card, empty, html, loading, page, verdict } from "../lib/ui.js";
 import { t } from "../texts.js";
+import { FirstRun } from "./first-run/index.js";
 
 /** @import { AwaySite, EmergencyCall, Load, Site, TrendPoint } from "../../api" */
 /** @import { Center } from "../lib/center.js" */
@@ -17,6 +20,7 @@ import { t } from "../texts.js";
 /** @import { Tone } from "../lib/ui.js" */
 
 const QUEUES_SHOWN = 10;
+const TRUNKS_NAMED = 3;
 const QUEUES_ON_THE_WALL = 6;
 const EMERGENCIES_SHOWN_MS = 86_400_000;
 
@@ -36,16 +40,34 @@ function troubles(shown) {
     worstFirst(shown).find((load) => load.trouble === trouble),
   );
   const down = cluster?.nodes.filter((node) => node.state !== "up").map((node) => node.name) ?? [];
+  const withoutRelay =
+    cluster?.nodes.filter((node) => node.takes_calls_why === "no-relay").map((node) => node.name) ?? [];
+  const trunks = (shown.cluster?.failing_trunks ?? []).map(({ name, fault, since_ms }) =>
+    t.center.trunkFails(name, fault, timeOfDay(Date.now() - Math.max(0, nowMs - since_ms), "short")),
+  );
+  const serves = (/** @type {Site} */ site) => site.state === "open" && site.weight > 0;
+  const withoutPhone = totals.agents_without_phone ?? 0;
   /** @type {([string, Tone] | undefined | false)[]} */
   const all = [
     cluster?.quorum?.cut_off && [t.center.noMajority, "bad"],
-    unstaffed && [t.center.unstaffed(unstaffed.queue, totals.queues_unstaffed - 1), "bad"],
+    shown.allTrunksFail && [trunks.slice(0, TRUNKS_NAMED).join(" ") || t.center.carriersFail, "bad"],
+    cluster?.sites.some(serves) === false && [t.center.noSiteServes, "bad"],
+    withoutRelay.length > 0 && [
+      t.center.withoutRelay(withoutRelay),
+      withoutRelay.length + down.length < (cluster?.nodes.length ?? 0) ? "warn" : "bad",
+    ],
+    unstaffed && [t.center.unstaffed(queueName(unstaffed.queue), totals.queues_unstaffed - 1), "bad"],
     away.length > 0 && [away.map(awayText).join(" "), "warn"],
     down.length > 0 && [t.center.nodesDown(down, cluster?.quorum?.spare ?? 0), "warn"],
-    late && [t.center.late(late.queue, duration(longestWaitMs(late, nowMs)), totals.queues_late - 1), "warn"],
+    !shown.allTrunksFail && trunks.length > 0 && [trunks.slice(0, TRUNKS_NAMED).join(" "), "warn"],
+    withoutPhone > 0 && [t.center.withoutPhone(withoutPhone), withoutPhone < totals.agents_logged_in ? "warn" : "bad"],
+    late && [
+      t.center.late(queueName(late.queue), duration(longestWaitMs(late, nowMs)), totals.queues_late - 1),
+      "warn",
+    ],
     totals.queues > 0 && totals.agents_logged_in === 0 && [t.center.nobodyAtWork, ""],
   ];
-  return all.filter((trouble) => !!trouble);
+  return all.filter((trouble) => !!trouble).sort((one, other) => Number(other[1] === "bad") - Number(one[1] === "bad"));
 }
 
 /** @param {Center} shown */
@@ -114,7 +136,7 @@ function siteCard(site, away) {
   const busy = site.talking + site.ringing;
   return html`
     <section class="card site" key=${site.name}>
-      <header><h2>${site.name} <span class="muted">${site.region}</span></h2>${isAway ? badge(t.alone.away, "warn") : siteState(site)}</header>
+      <header><h2>${site.name} <span class="muted">${site.region !== site.name && site.region}</span></h2>${isAway ? badge(t.alone.away, "warn") : siteState(site)}</header>
       <div class="body">
         <dl class="figures">
           <div><dt>${t.figures.waiting}</dt><dd>${count(site.waiting)}</dd></div>
@@ -140,8 +162,8 @@ export function queueState(load) {
 export const queueColumns = (nowMs) => [
   {
     title: t.common.queue,
-    cell: (load) => html`<a href=${address("queues", { queue: load.queue })}>${load.queue}</a>`,
-    sort: (load) => load.queue,
+    cell: (load) => html`<a href=${address("queues", { queue: load.queue })}>${queueName(load.queue)}</a>`,
+    sort: (load) => queueName(load.queue),
   },
   { title: t.common.state, cell: queueState },
   figure(t.figures.waiting, (load) => load.waiting),
@@ -205,7 +227,7 @@ const EMERGENCY_COLUMNS = [
   { title: t.contacts.called, cell: (call) => `${call.dialled} ${t.emergencies.kinds[call.kind] ?? ""}` },
   { title: t.common.state, cell: ({ state }) => badge(t.results[state] ?? state, state === "answered" ? "" : "bad") },
   { title: t.agents.phone, cell: (call) => call.phone },
-  { title: t.common.agent, cell: (call) => call.agent || NONE },
+  { title: t.common.agent, cell: (call) => agentName(call.agent) || NONE },
   { title: t.emergencies.where, kind: "wide", cell: (call) => [call.site, call.address].filter(Boolean).join(" · ") },
 ];
 
@@ -219,7 +241,7 @@ function EmergencyCalls() {
     warnings.length > 0 &&
     card(
       { title: outOfReach },
-      warnings.map((text) => html`<p>${text}</p>`),
+      warnings.map((text) => html`<p>${forPeople(text)}</p>`),
     )
   }${rows.length > 0 && card({ title, isFlush: true }, calls)}`;
 }
@@ -229,7 +251,7 @@ export function CenterPage() {
   const actions = html`<a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
   return page(
     { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions },
-    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown ? overview(shown, QUEUES_SHOWN) : loading()}`,
+    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown && may("Config.Apply") && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown, QUEUES_SHOWN) : loading()}`,
   );
 }
 

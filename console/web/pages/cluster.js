@@ -1,5 +1,6 @@
 // Nodes, what more may fail, the links between sites, and trunks.
 
+import { forPeople } from "../lib/advice.js";
 import { call, once } from "../lib/api.js";
 import { action, confirmed, openDialog } from "../lib/controls.js";
 import { count, NONE, word } from "../lib/format.js";
@@ -9,6 +10,7 @@ import { figure, table } from "../lib/table.js";
 import { badge, card, empty, html, loaded, notice, page, verdict } from "../lib/ui.js";
 import { t } from "../texts.js";
 import { awayText } from "./center.js";
+import { ClusterPicture } from "./cluster-picture.js";
 
 /** @import { Node, NodeLink, RelayLink, StatusReply, Trunk } from "../../api" */
 /** @import { Column } from "../lib/table.js" */
@@ -118,12 +120,12 @@ function quality({ up, through, mos = 0, lost, sent }) {
 }
 
 /** @param {string} name */
-async function testTrunk(name) {
+export async function testTrunk(name) {
   const { findings } = await call("Trunks.Test", { name });
   const tones = /** @type {Record<string, "bad" | "warn">} */ ({ failed: "bad", warning: "warn" });
   const list = findings.map(
     (one) =>
-      html`<li>${badge(word(one.verdict), tones[one.verdict])} <span class="muted">${one.node}</span> ${one.text}</li>`,
+      html`<li>${badge(word(one.verdict), tones[one.verdict])} <span class="muted">${one.node}</span> ${forPeople(one.text)}</li>`,
   );
   openDialog(
     t.cluster.testOf(name),
@@ -168,8 +170,11 @@ export function ClusterPage() {
       fitness: health.data?.nodes.find((other) => other.id === node.id)?.fitness,
     });
     const rows = now.nodes.filter((node) => node.state !== "removed").map(withHealth);
+    const warnings = now.warnings?.map(({ node, message }) =>
+      notice(`${node && `${node}: `}${forPeople(message)}`, "warn"),
+    );
     const away = now.away_sites?.map((site) => notice(awayText(site), "warn"));
-    return html`${verdictOf(now)}${away}${card({ title: t.cluster.nodes, isFlush: true }, table({ label: t.cluster.nodes, columns: nodeColumns(), rows, id: (node) => node.name, none: "" }))}`;
+    return html`${verdictOf(now)}${away}${warnings}<${ClusterPicture} />${card({ title: t.cluster.nodes, isFlush: true }, table({ label: t.cluster.nodes, columns: nodeColumns(), rows, id: (node) => node.name, none: "" }))}`;
   });
   return page(
     {

@@ -3,6 +3,7 @@
 import { center, worstFirst } from "../lib/center.js";
 import { field, input } from "../lib/controls.js";
 import { command, count, duration, percent } from "../lib/format.js";
+import { queueName } from "../lib/names.js";
 import { address, ask, asked, here } from "../lib/route.js";
 import { useStore } from "../lib/store.js";
 import { table } from "../lib/table.js";
@@ -39,11 +40,13 @@ export function QueuesPage() {
     command: selected ? command("contact list", { queue: selected }) : "tandem queue list",
   };
   if (!shown) return page(head, loading());
-  const rows = worstFirst(shown).filter((load) => load.queue.toLowerCase().includes(search));
+  const rows = worstFirst(shown).filter(
+    (load) => search === "" || `${load.queue} ${queueName(load.queue)}`.toLowerCase().includes(search),
+  );
   const name = {
     title: t.common.queue,
-    cell: (/** @type {Load} */ load) => html`<a href=${here({ queue: load.queue })}>${load.queue}</a>`,
-    sort: (/** @type {Load} */ load) => load.queue,
+    cell: (/** @type {Load} */ load) => html`<a href=${here({ queue: load.queue })}>${queueName(load.queue)}</a>`,
+    sort: (/** @type {Load} */ load) => queueName(load.queue),
   };
   const columns = queueColumns(shown.nowMs).with(0, name);
   const load = shown.queues.get(selected);
@@ -56,6 +59,6 @@ export function QueuesPage() {
         input(asked("search"), (search) => ask({ search }), { type: "search" }),
       )}</div>
       <div class="live">${card({ isFlush: true }, table({ label: t.queues.title, columns, rows, id: (row) => row.queue, none, selected }))}</div>
-      ${selected && panel(selected, "queue", load ? details(load) : shown.queues.size < shown.totals.queues ? loading() : empty(t.queues.missing))}`,
+      ${selected && panel(queueName(selected), "queue", load ? details(load) : shown.queues.size < shown.totals.queues ? loading() : empty(t.queues.missing))}`,
   );
 }

@@ -5,8 +5,8 @@ import { once } from "../lib/api.js";
 import { action, field, form, input, tell } from "../lib/controls.js";
 import { useCall } from "../lib/reading.js";
 import { asked, replace, route, tenant } from "../lib/route.js";
-import { keepSession } from "../lib/session.js";
-import { html } from "../lib/ui.js";
+import { keepSession, wasEnded } from "../lib/session.js";
+import { html, notice } from "../lib/ui.js";
 import { t } from "../texts.js";
 
 /** @import { SignInReply } from "../../api" */
@@ -66,6 +66,7 @@ export function SignIn() {
       <div class="card"><div class="body stack">
         <span class="brand"><img src="/icon.svg" alt="" />Tandem</span>
         <h1>${t.signIn.title}</h1>
+        ${wasEnded.value && notice(t.signIn.sessionEnded)}
         ${form({ submit: t.signIn.title, run, beside: ways.data?.sign_on && action(t.signIn.signOn, signOn) }, fields)}
       </div></div>
     </main>`;

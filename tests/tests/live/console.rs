@@ -12,7 +12,7 @@ use tandem_chaos::{
     demo::busy,
     targets,
 };
-use tandem_phone::{AnswerPolicy, CallPlan, Phone, PhoneConfig};
+use tandem_phone::{AnswerPolicy, CallPlan, Phone, PhoneConfig, Server};
 
 use crate::{
     access::{operator, prepare, said, start},
@@ -60,6 +60,16 @@ async fn answer_when_told(phone: Phone, sign: PathBuf) {
         if sign.exists() {
             fs::remove_file(&sign).unwrap();
             phone.wait_call(PATIENCE_MS).await.unwrap().answer().await.unwrap();
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+}
+
+/// The text of a file that the script makes.
+async fn when_told(file: PathBuf) -> String {
+    loop {
+        if let Ok(text) = fs::read_to_string(&file) {
+            return text;
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
@@ -141,6 +151,38 @@ async fn an_agent_calls_from_the_desk() {
     }
     play(lab, "calling.mjs").await;
     center.close().await;
+}
+
+// Goal: a new administrator gets to an answered call in at most 35 actions, and builds a menu with two choices in 10. The
+// phone is set up from the card that the console has shown, and from nothing else.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_administrator_gets_a_first_call() {
+    let center = Center::open(start().await).await;
+    let lab = &center.lab;
+    add_users(lab, &["ada --role admin"]);
+    let outside = async {
+        let card = when_told(lab.file("phone")).await;
+        let [server, user, password] = card.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("the card is incomplete: {card}")
+        };
+        let config = PhoneConfig::new(user, user, lab.outside())
+            .registering(password, vec![Server::udp(server.parse().unwrap())])
+            .with_policy(AnswerPolicy::answer_after(0));
+        let phone = center.world.phone(config).await.unwrap();
+        when_told(lab.file("call")).await;
+        (phone, center.welcome("8000", "+442079468000").await)
+    };
+    tokio::join!(play(lab, "first-call.mjs"), outside);
+    center.close().await;
+}
+
+// Goal: any flow that a file can express is opened, changed and published by the editor's functions without loss.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_flow_editor_loses_nothing() {
+    let mut lab = start().await;
+    add_users(&lab, &["ada --role admin"]);
+    play(&lab, "flows.mjs").await;
+    lab.cluster.end();
 }
 
 // Goal: 500 waiting callers are rebalanced by mouse exactly as the preview said, and the plan is undone.

@@ -26,7 +26,7 @@ const changesOf = ({ fields }) =>
 const what = ({ outcome, reason, count: times, objects }) => html`
   ${outcome !== "done" && badge(`${word(outcome)}${times > 1 ? ` × ${times}` : ""}`, outcome === "refused" ? "warn" : "")} ${reason}
   ${objects.slice(0, OBJECTS_SHOWN).map((object) => html`<p class="clamp">${object.kind} <span class="strong">${object.name}</span> <span class="muted">${changesOf(object)}</span></p>`)}
-  ${objects.length > OBJECTS_SHOWN && html`<p class="muted">${t.access.andMore(count(objects.length - OBJECTS_SHOWN))}</p>`}`;
+  ${objects.length > OBJECTS_SHOWN && html`<p class="muted">${t.common.andMore(objects.length - OBJECTS_SHOWN)}</p>`}`;
 
 /** @type {Column<AuditRecord>[]} */
 const COLUMNS = [

@@ -32,14 +32,14 @@ const DAY_MS = 86_400_000;
 const USERS_READ = 10_000;
 
 /** @type {Grant} */
-const LEAST = { role: "viewer", agent: "", rights: [] };
+export const LEAST = { role: "viewer", agent: "", rights: [] };
 
 /**
  * Nobody can give a right that they lack, so only the user's own are offered.
  * @param {Grant} grant
  * @param {(grant: Grant) => void} set
  */
-function grantFields(grant, set) {
+export function grantFields(grant, set) {
   const rights = new Set([...(session.value?.identity.grant?.rights ?? []), ...grant.rights]);
   const right = (/** @type {string} */ name) =>
     checkbox(word(name), grant.rights.includes(name), (isOn) =>
@@ -117,6 +117,7 @@ export function Users() {
     const who = { name: user.name, tenant: user.tenant };
     return html`
       ${button(t.common.edit, () => edit(user), "small")}
+      ${user.has_second_factor && confirmed(t.access.removeCode, { title: user.name, about: t.access.removeCodeAbout, run: () => change("Users.RemoveSecondFactor", who) }, "small")}
       ${user.sessions > 0 && confirmed(t.access.endSessions, { title: user.name, about: t.access.endSessionsAbout, run: () => change("Users.EndSessions", who) }, "small")}
       ${confirmed(t.common.remove, { title: t.common.removeThis(user.name), about: t.access.removeAbout, run: () => change("Users.Remove", who) }, "small danger")}`;
   };

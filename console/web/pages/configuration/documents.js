@@ -2,11 +2,12 @@
 
 import { useState } from "preact/hooks";
 import { call, change } from "../../lib/api.js";
-import { action, checkbox, form, input } from "../../lib/controls.js";
+import { action, button, checkbox, form, input } from "../../lib/controls.js";
+import { useDraft } from "../../lib/draft.js";
 import { duration, NONE } from "../../lib/format.js";
 import { useCall } from "../../lib/reading.js";
 import { asked, here, tenant } from "../../lib/route.js";
-import { may } from "../../lib/session.js";
+import { may, personOf } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
 import { badge, card, empty, html, loaded, notice, panel } from "../../lib/ui.js";
 import { t } from "../../texts.js";
@@ -17,13 +18,13 @@ import { changeList, confirmPlans, planDocument } from "./plan.js";
 
 /**
  * A text that is planned and applied. What is typed stays when somebody else changes the configuration meanwhile.
- * @param {{ text: string, rows: number, mayPrune?: boolean }} props
+ * @param {{ text: string }} props
  */
-export function TextEditor({ text, rows, mayPrune }) {
-  const [edit, setEdit] = useState(/** @type {{ text: string, of: string } | null} */ (null));
+function TextEditor({ text }) {
+  const [edit, setEdit] = /** @type {typeof useDraft<{ text: string, of: string }>} */ (useDraft)("document");
   const [prune, setPrune] = useState(false);
   const area = input(edit?.text ?? text, (typed) => setEdit({ text: typed, of: edit?.of ?? text }), {
-    rows,
+    rows: 22,
     class: "code",
     wrap: "off",
     readonly: !may("Config.Apply"),
@@ -33,9 +34,10 @@ export function TextEditor({ text, rows, mayPrune }) {
   return form(
     {
       submit: t.configuration.review,
-      run: () => planDocument(edit?.text ?? text, { prune, applied: () => setEdit(null) }),
+      run: () => planDocument(edit?.text ?? text, { prune, applied: () => setEdit(undefined) }),
+      beside: edit && button(t.configuration.discard, () => setEdit(undefined)),
     },
-    html`${area}${edit && edit.of !== text && notice(t.configuration.changedMeanwhile, "warn")}${mayPrune && checkbox(t.configuration.prune, prune, setPrune)}`,
+    html`${area}${edit && edit.of !== text && notice(t.configuration.changedMeanwhile, "warn")}${checkbox(t.configuration.prune, prune, setPrune)}`,
   );
 }
 
@@ -44,7 +46,7 @@ export function WholeDocument() {
   const about = exported.data && t.configuration.version(exported.data.version);
   return card(
     { title: t.configuration.document, about },
-    loaded(exported, ({ document }) => html`<${TextEditor} text=${document} rows=${22} mayPrune />`),
+    loaded(exported, ({ document }) => html`<${TextEditor} text=${document} />`),
   );
 }
 
@@ -76,7 +78,7 @@ export function History() {
         ${kept ? html`<a href=${here({ version: `${version}` })}>${t.configuration.version(version)}</a>` : t.configuration.version(version)} ${version === history.data?.version && badge(t.configuration.inForce, "accent")}`,
     },
     { title: t.access.time, cell: (row) => t.common.ago(duration(row.ago_ms)) },
-    { title: t.access.author, cell: (row) => row.author || row.credentials.join(", ") || NONE },
+    { title: t.access.author, cell: (row) => personOf(row.author) || row.credentials.map(personOf).join(", ") || NONE },
     {
       title: t.access.what,
       kind: "wide",

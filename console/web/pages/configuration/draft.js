@@ -1,5 +1,7 @@
 // A setting's value while it is edited, and the document that is made of it.
 
+import { isName, nameFrom } from "../../lib/naming.js";
+
 /** @import { SettingDefinition as Definition } from "../../../api" */
 /**
  * Numbers are the texts that were typed, times in seconds. A table is a list of pairs, so that its keys can be edited.
@@ -46,16 +48,20 @@ const assignments = (pairs) =>
  * @param {string} [between] What stands between the items of a list.
  * @returns {string | undefined} `undefined` for what is not set.
  */
-function toml({ shape, inner }, draft, between = " ") {
+function toml({ key, kind, shape, inner, max }, draft, between = " ") {
   const [first, second] = inner;
   /** @type {(open: string, parts: (string | undefined)[], close: string, gap?: string) => string | undefined} */
   const around = (open, parts, close, gap = " ") => {
     const given = parts.filter((part) => part !== undefined);
     return given.length === 0 ? undefined : `${open}${gap}${given.join(`,${gap}`)}${gap.slice(0, 1)}${close}`;
   };
-  if (draft === undefined || draft === "") return undefined;
-  if (shape === "record")
-    return around("{", assignments(inner.map((own) => [own.key, toml(own, fieldsOf(draft)[own.key])])), "}");
+  // A draft that was kept as JSON has `null` in its lists.
+  if (draft == null || draft === "") return undefined;
+  if (shape === "record") {
+    const fields = assignments(inner.map((own) => [own.key, toml(own, fieldsOf(draft)[own.key])]));
+    // An empty table means nothing, except that it is the action of a flow's step.
+    return around("{", fields, "}") ?? (key === "set" ? "{}" : undefined);
+  }
   if (shape === "list" && first)
     return around(
       "[",
@@ -70,14 +76,16 @@ function toml({ shape, inner }, draft, between = " ") {
     // A pair that lacks a half is sent as it is, so that the node says what is missing.
     return around(
       "{",
-      assignments(pairs.map(([key = "", value]) => [String(key).trim(), toml(second, value) ?? '""'])),
+      assignments(pairs.map(([key = "", value]) => [String(key ?? "").trim(), toml(second, value) ?? '""'])),
       "}",
     );
   }
   if (shape === "flag") return String(draft);
   if (shape === "whole" || shape === "millis")
     return String(Math.round(Number(draft) * (shape === "millis" ? 1_000 : 1)));
-  return quoted(String(draft).trim());
+  if (kind === "words" && !isName(String(draft))) return quoted(nameFrom(String(draft)) || String(draft));
+  // Only free text has a limit of its own, and there a space at an end may be meant.
+  return quoted(shape === "text" && max > 0 ? String(draft) : String(draft).trim());
 }
 
 /**
@@ -93,4 +101,15 @@ export function documentOf(kind, draft) {
     ]),
   );
   return `[[${kind.key}]]\n${lines.join("\n")}\n`;
+}
+
+/**
+ * The setting that a line of such a document belongs to, and in a list of tables the place of its table.
+ * @param {string} text
+ * @param {number} line From 1.
+ */
+export function settingAt(text, line) {
+  const lines = text.split("\n").slice(0, line);
+  const first = lines.findLastIndex((one) => /^\w+ = /.test(one));
+  return { key: lines[first]?.split(" ")[0] ?? "", item: lines.length - first - 2 };
 }

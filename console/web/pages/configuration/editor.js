@@ -1,21 +1,43 @@
 // Makes a form of a setting's definition, so that a new setting needs no work here.
 
+import { forPeople } from "../../lib/advice.js";
 import { button, checkbox, field, input, optionsOf, select } from "../../lib/controls.js";
+import { word } from "../../lib/format.js";
+import { picker } from "../../lib/pickers.js";
 import { html } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { fieldsOf, itemsOf } from "./draft.js";
+import { REFERS_TO } from "./layout.js";
+import { Week } from "./week.js";
 
 /** @import { SettingDefinition as Definition } from "../../../api" */
 /** @import { View } from "../../lib/ui.js" */
 /** @import { Draft } from "./draft.js" */
 /** @typedef {(draft: Draft) => void} Set */
 
-/** @param {Definition} definition */
-function titleOf({ key, shape, inner }) {
+/** @typedef {Definition & { title?: string }} Titled */
+
+/**
+ * Adds the titles, and the kinds that names refer to. Both are looked up as `owner.key`, and then as `key`.
+ * @param {Definition} definition
+ * @returns {Titled}
+ */
+export function titled(definition, owner = "") {
+  const { key, shape, inner } = definition;
+  const find = (/** @type {Record<string, string>} */ all) => all[`${owner}.${key}`] ?? all[key];
   const words = key.replace(/_ms$/, "").replaceAll("_", " ");
-  const title = words.charAt(0).toUpperCase() + words.slice(1);
-  return shape === "millis" || inner[0]?.shape === "millis" ? t.configuration.inSeconds(title) : title;
+  const title = find(t.settings.titles) ?? words.charAt(0).toUpperCase() + words.slice(1);
+  const refer = (/** @type {Definition} */ own) =>
+    own.shape === "name" && !own.kind ? { ...own, kind: find(REFERS_TO) ?? "" } : own;
+  return {
+    ...refer(definition),
+    title: shape === "millis" || inner[0]?.shape === "millis" ? t.configuration.inSeconds(title) : title,
+    inner: inner.map((own) => (own.key ? titled(own, key || owner) : refer(titled(own, key)))),
+  };
 }
+
+/** @param {Titled} definition */
+export const titleOf = ({ title, key }) => title ?? key;
 
 /** @param {Definition} definition */
 const isScalar = ({ shape }) => !["record", "list", "map"].includes(shape);
@@ -27,11 +49,17 @@ const isScalar = ({ shape }) => !["record", "list", "map"].includes(shape);
  * @param {Set} set
  * @param {string} [label] For one without a label beside it.
  */
-function control({ shape, words, min, max, preset, required }, draft, set, label) {
+function control({ shape, kind, words, min, max, preset, required }, draft, set, label) {
   const [text, more] = [String(draft ?? ""), { required, "aria-label": label }];
+  const said = (/** @type {string} */ value) => t.settings.values[value] ?? word(value);
   if (shape === "one-of")
-    return select(text, set, optionsOf(words, preset ? t.configuration.preset(preset) : t.common.none), more);
-  if (shape === "hours") return input(text, set, { ...more, placeholder: t.configuration.hoursExample, rows: 4 });
+    return select(
+      text,
+      set,
+      optionsOf(words, preset ? t.configuration.preset(said(preset)) : t.common.none, said),
+      more,
+    );
+  if (kind) return picker(kind, text, set, { ...more, placeholder: preset });
   if (shape !== "whole" && shape !== "millis") return input(text, set, { ...more, placeholder: preset });
   const unit = shape === "millis" ? 1_000 : 1;
   const placeholder = /^\d+$/.test(preset) ? Number(preset) / unit : preset;
@@ -50,18 +78,23 @@ function control({ shape, words, min, max, preset, required }, draft, set, label
  * @param {Definition[]} fields
  * @param {Draft} draft
  * @param {Set} set
- * @param {{ isSparse?: boolean }} [how]
+ * @param {{ isSparse?: boolean, problems?: Record<string, string[]> }} [how] The problems are by the keys of their settings.
  * @returns {View}
  */
-export function recordEditor(fields, draft, set, { isSparse } = {}) {
+export function recordEditor(fields, draft, set, { isSparse, problems = {} } = {}) {
   const values = fieldsOf(draft);
   const isShown = (/** @type {Definition} */ own) => !isSparse || own.required || values[own.key] !== undefined;
   const others = fields.filter((own) => !isShown(own));
   const add = (/** @type {string} */ key) =>
     set({ ...values, [key]: fields.find((own) => own.key === key)?.shape === "flag" ? true : "" });
   const addable = [["", t.configuration.addSetting], ...others.map((own) => [own.key, titleOf(own)])];
+  const one = (/** @type {Definition} */ own) => html`
+    <div key=${own.key} class="${isScalar(own) && own.shape !== "hours" ? "" : "whole"} ${problems[own.key] ? "wrong" : ""}">
+      ${editor(own, values[own.key], (value) => set({ ...values, [own.key]: value }))}
+      ${problems[own.key]?.map((message) => html`<p class="problem" role="alert">${message}</p>`)}
+    </div>`;
   return html`<div class="form">
-    ${fields.filter(isShown).map((own) => html`<div key=${own.key} class=${isScalar(own) ? "" : "whole"}>${editor(own, values[own.key], (value) => set({ ...values, [own.key]: value }))}</div>`)}
+    ${fields.filter(isShown).map(one)}
     ${others.length > 0 && html`<div class="whole">${select("", add, /** @type {[string, string][]} */ (addable), { "aria-label": t.configuration.addSetting, class: "short" })}</div>`}
   </div>`;
 }
@@ -111,18 +144,19 @@ function itemsEditor({ shape, inner: [first, second], max }, draft, set, title) 
  */
 function editor(definition, draft, set) {
   const [title, { shape, help, inner }] = [titleOf(definition), definition];
-  const hint = help.split("`").map((part, at) => (at % 2 === 1 ? html`<code>${part}</code>` : part));
+  const hint = forPeople(help.replace(/ As an option, .*/, ""))
+    .split("`")
+    .map((part, at) => (at % 2 === 1 ? html`<code>${part}</code>` : part));
   if (shape === "flag")
     return html`${checkbox(title, draft === true, (isOn) => set(isOn || undefined))}<p class="hint">${hint}</p>`;
+  if (shape === "hours") return html`<${Week} source=${String(draft ?? "")} set=${set} />`;
   if (isScalar(definition)) return field(title, control(definition, draft, set), hint);
-  const given =
-    itemsOf(draft).length ||
-    Object.values(fieldsOf(draft)).filter((value) => value !== undefined && value !== "").length;
   // The fields of a record that may be left out are needed only once it is begun.
   const fields = inner.map((own) => ({ ...own, required: false }));
   return html`
-    <details class="group">
-      <summary>${title} <span class="muted">${given > 0 ? t.configuration.given(given) : ""}</span></summary>
-      <div class="stack"><p class="hint">${hint}</p>${shape === "record" ? recordEditor(fields, draft, set) : itemsEditor(definition, draft, set, title)}</div>
-    </details>`;
+    <fieldset class="stack part">
+      <legend>${title}</legend>
+      ${shape === "record" ? recordEditor(fields, draft, set) : itemsEditor(definition, draft, set, title)}
+      <p class="hint">${hint}</p>
+    </fieldset>`;
 }

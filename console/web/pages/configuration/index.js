@@ -4,26 +4,31 @@ import { asked } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { html, page, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { CallerLists } from "./callers.js";
 import { History, WholeDocument } from "./documents.js";
-import { Flows } from "./flows.js";
+import { Flows } from "./flow/index.js";
 import { Prompts } from "./prompts.js";
 import { Settings } from "./settings.js";
 import { Sheet } from "./sheet.js";
+import { Webhooks } from "./webhooks.js";
 
+/** @import { Calls } from "../../../api" */
 /** @import { View } from "../../lib/ui.js" */
 
-/** @type {Record<string, [string, () => View, string]>} */
+/** @type {Record<string, [string, () => View, string, keyof Calls]>} */
 const TABS = {
-  settings: [t.configuration.settings, Settings, "tandem config export"],
-  flows: [t.configuration.flows, Flows, "tandem flow list"],
-  prompts: [t.configuration.prompts, Prompts, "tandem prompt list"],
-  sheet: [t.configuration.sheet, Sheet, "tandem agent import agents.csv"],
-  document: [t.configuration.document, WholeDocument, "tandem config apply center.toml"],
-  history: [t.configuration.history, History, "tandem config history"],
+  settings: [t.configuration.settings, Settings, "tandem config export", "Config.Export"],
+  flows: [t.configuration.flows, Flows, "tandem flow list", "Flows.List"],
+  prompts: [t.configuration.prompts, Prompts, "tandem prompt list", "Prompts.List"],
+  sheet: [t.configuration.sheet, Sheet, "tandem agent import agents.csv", "Agents.ReadSheet"],
+  callers: [t.callers.title, CallerLists, "tandem callers list", "Callers.List"],
+  webhooks: [t.webhooks.title, Webhooks, "tandem webhook list", "Webhooks.Put"],
+  document: [t.configuration.document, WholeDocument, "tandem config apply center.toml", "Config.Export"],
+  history: [t.configuration.history, History, "tandem config history", "Config.History"],
 };
 
 export function ConfigurationPage() {
-  const allowed = Object.entries(TABS).filter(([tab]) => tab !== "sheet" || may("Agents.ReadSheet"));
+  const allowed = Object.entries(TABS).filter(([, [, , , needs]]) => may(needs));
   const [tab, [, content, command] = []] = allowed.find(([tab]) => tab === asked("tab")) ?? ["settings", TABS.settings];
   const titles = Object.fromEntries(allowed.map(([name, [title]]) => [name, title]));
   return page(

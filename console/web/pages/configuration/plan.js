@@ -2,9 +2,10 @@
 
 import { h } from "preact";
 import { useState } from "preact/hooks";
+import { forPeople } from "../../lib/advice.js";
 import { call, change } from "../../lib/api.js";
 import { cancel, dialogForm, field, input, openDialog } from "../../lib/controls.js";
-import { count, NONE, word } from "../../lib/format.js";
+import { NONE, word } from "../../lib/format.js";
 import { tenant } from "../../lib/route.js";
 import { badge, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
@@ -23,7 +24,7 @@ export const changeList = (changes) => html`
         ${fields.map(({ key, before, after }) => html`<p class="diff"><code>${key}</code>${before !== undefined && html` <del>${before}</del> →`} <ins>${after ?? NONE}</ins></p>`)}
       </li>`,
     )}
-    ${changes.length > CHANGES_SHOWN && html`<li class="muted">${t.access.andMore(count(changes.length - CHANGES_SHOWN))}</li>`}
+    ${changes.length > CHANGES_SHOWN && html`<li class="muted">${t.common.andMore(changes.length - CHANGES_SHOWN)}</li>`}
   </ul>`;
 
 /**
@@ -35,7 +36,7 @@ export const problemList = (problems, tone) =>
   notice(
     problems
       .slice(0, CHANGES_SHOWN)
-      .map(({ line, message }) => html`<p>${line > 0 && `${t.configuration.line(line)} `}${message}</p>`),
+      .map(({ line, message }) => html`<p>${line > 0 && `${t.configuration.line(line)} `}${forPeople(message)}</p>`),
     tone,
   );
 
@@ -78,15 +79,21 @@ export const confirmPlans = (plans, apply) => openDialog(t.configuration.plan, h
 /**
  * Plans one document. It is refused if the configuration changes between the plan and the confirmation.
  * @param {string} text
- * @param {{ prune?: boolean, hasLines?: boolean, isNew?: boolean, applied?: () => void }} how
+ * @param {object} how
+ * @param {boolean} [how.prune]
+ * @param {boolean} [how.isNew]
+ * @param {() => void} [how.applied]
+ * @param {(problems: ConfigProblem[]) => void} [how.mark] Of a form, which shows the problems at its fields.
  */
-export async function planDocument(text, { prune = false, hasLines = true, isNew = false, applied }) {
+export async function planDocument(text, { prune = false, isNew = false, applied, mark }) {
   const request = { documents: [{ name: "console", text }], prune, tenant: tenant() };
   const plan = await call("Config.Plan", request);
   const taken = isNew && plan.changes.find(({ action }) => action !== "add");
   if (taken) throw new Error(t.configuration.exists(taken.name));
+  mark?.(plan.problems);
+  if (mark && plan.problems.length > 0) return;
   // The user of a form has never seen the lines of its document.
-  for (const problem of hasLines ? [] : [...plan.problems, ...plan.warnings]) problem.line = 0;
+  for (const warning of mark ? plan.warnings : []) warning.line = 0;
   confirmPlans([plan], async (comment) => {
     const reply = await change("Config.Apply", { ...request, comment, base_version: plan.base_version });
     applied?.();

@@ -1,6 +1,6 @@
 // What callers hear: prompts to play and to upload, and the announcement for everybody.
 
-import { useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { call, change } from "../../lib/api.js";
 import {
   action,
@@ -16,6 +16,7 @@ import {
 } from "../../lib/controls.js";
 import { telephoneAudio } from "../../lib/files.js";
 import { duration } from "../../lib/format.js";
+import { nameFrom } from "../../lib/naming.js";
 import { useCall } from "../../lib/reading.js";
 import { ask, asked, tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
@@ -29,20 +30,43 @@ import { t } from "../../texts.js";
 /** Ten minutes of uncompressed stereo fit. */
 const FILE_BYTES_MAX = 128 * 1024 * 1024;
 
-/** @param {{ known: Prompt[] }} props */
-function Upload({ known }) {
-  const [file, setFile] = useState(/** @type {File | undefined} */ (undefined));
+/** @param {{ recorded: (audio: Blob) => void }} props */
+function Recorder({ recorded }) {
+  const [recorder, setRecorder] = useState(/** @type {MediaRecorder | undefined} */ (undefined));
+  // The microphone is let go also when the dialog closes in the middle.
+  useEffect(() => () => void recorder?.stream.getTracks().map((track) => track.stop()), [recorder]);
+  const start = async () => {
+    const stream = await navigator.mediaDevices
+      .getUserMedia({ audio: true })
+      .catch(() => Promise.reject(new Error(t.configuration.noMicrophone)));
+    const begun = new MediaRecorder(stream);
+    begun.addEventListener("dataavailable", ({ data }) => recorded(data));
+    begun.start();
+    setRecorder(begun);
+  };
+  const stop = () => {
+    recorder?.stop();
+    setRecorder(undefined);
+  };
+  return recorder ? button(t.configuration.stopRecording, stop, "danger") : action(t.configuration.record, start);
+}
+
+/** @param {{ audio: Blob }} props */
+function Preview({ audio }) {
+  const url = useMemo(() => URL.createObjectURL(audio), [audio]);
+  useEffect(() => () => URL.revokeObjectURL(url), [url]);
+  return html`<audio controls src=${url} aria-label=${t.common.play} />`;
+}
+
+/** @param {{ uploaded?: (name: string) => void }} props */
+export function Upload({ uploaded }) {
+  const known = useCall("Prompts.List", { tenant: tenant() }).data?.prompts ?? [];
+  const [file, setFile] = useState(/** @type {Blob | undefined} */ (undefined));
   const [name, setName] = useState("");
   const [language, setLanguage] = useState("");
   const choose = (/** @type {File | undefined} */ chosen) => {
     setFile(chosen);
-    if (chosen && !name)
-      setName(
-        chosen.name
-          .replace(/\.\w+$/, "")
-          .toLowerCase()
-          .replace(/[^a-z\d]+/g, "-"),
-      );
+    if (chosen && !name) setName(nameFrom(chosen.name.replace(/\.\w+$/, "")));
   };
   const run = async () => {
     if (!file) return;
@@ -55,6 +79,7 @@ function Upload({ known }) {
       polish: true,
       tenant: tenant(),
     });
+    uploaded?.(stored.name);
     return t.configuration.uploaded(stored.name, duration(stored.length_ms));
   };
   const replaces = known.some(
@@ -64,6 +89,7 @@ function Upload({ known }) {
     { submit: t.configuration.uploadNow, run, isDisabled: !file },
     html`
     ${field(t.configuration.file, fileInput(choose, "audio/*"), t.configuration.audioHint)}
+    <p class="row"><${Recorder} recorded=${setFile} />${file && html`<${Preview} audio=${file} />`}</p>
     ${field(t.common.name, input(name, setName, { required: true }))}
     ${field(t.configuration.language, input(language, setLanguage, { placeholder: t.configuration.anyLanguage }))}
     ${replaces && notice(t.configuration.replaces, "warn")}`,
@@ -107,7 +133,7 @@ export function Prompts() {
   const showsAll = asked("included") !== "";
   const head = html`
     ${checkbox(t.configuration.included, showsAll, (isOn) => ask({ included: isOn ? "yes" : "" }))}
-    ${may("Prompts.Put") && button(t.configuration.upload, () => openDialog(t.configuration.upload, html`<${Upload} known=${list.data?.prompts ?? []} />`), "primary")}`;
+    ${may("Prompts.Put") && button(t.configuration.upload, () => openDialog(t.configuration.upload, html`<${Upload} />`), "primary")}`;
   const stop =
     may("Flows.Announce") &&
     action(t.configuration.stopAnnouncing, () => change("Flows.Announce", { prompt: "", tenant: tenant() }), "small");

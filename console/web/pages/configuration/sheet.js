@@ -2,14 +2,17 @@
 
 import { useState } from "preact/hooks";
 import { call, change } from "../../lib/api.js";
-import { field, fileInput, form, input } from "../../lib/controls.js";
-import { base64 } from "../../lib/files.js";
+import { checkbox, field, fileInput, form, input, select, tell } from "../../lib/controls.js";
+import { base64, saveCsv } from "../../lib/files.js";
+import { count } from "../../lib/format.js";
+import { nameFrom } from "../../lib/naming.js";
 import { tenant } from "../../lib/route.js";
-import { card, html } from "../../lib/ui.js";
+import { card, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { makeCredentials } from "../people/credentials.js";
 import { confirmPlans, problemList } from "./plan.js";
 
-/** @import { ConfigProblem, SheetPart } from "../../../api" */
+/** @import { ConfigChange, ConfigPlan, ConfigProblem, SheetPart } from "../../../api" */
 
 const FILE_BYTES_MAX = 8 * 1024 * 1024;
 
@@ -28,22 +31,77 @@ async function planOf(part) {
   return plan;
 }
 
+/**
+ * The file with the new agents' passwords. It is saved at once, because they exist nowhere else.
+ * @param {ConfigChange[]} changes
+ */
+async function handOut(changes) {
+  const added = changes.filter(({ kind, action }) => kind === "agent" && action === "add");
+  const agents = added.map(({ name, fields }) => ({
+    name,
+    site: fields.find(({ key }) => key === "site")?.after?.replaceAll('"', "") ?? "",
+  }));
+  if (agents.length === 0) return;
+  const all = await makeCredentials(agents, (done) => tell(t.people.progress(count(done), count(agents.length))));
+  const rows = all.map((one) => [
+    one.name,
+    one.server,
+    one.port,
+    one.transport,
+    one.phoneUser,
+    one.phonePassword,
+    location.origin,
+    one.password,
+    one.tenant,
+    one.problem,
+  ]);
+  saveCsv("new-agents.csv", [
+    [
+      "name",
+      "sip_server",
+      "sip_port",
+      "sip_transport",
+      "sip_user",
+      "sip_password",
+      "console",
+      "password",
+      "tenant",
+      "problem",
+    ],
+    ...rows,
+  ]);
+  const failed = all.filter((one) => one.problem).length;
+  if (failed > 0) throw new Error(t.people.someFailed(failed));
+}
+
 export function Sheet() {
   const [file, setFile] = useState(/** @type {File | undefined} */ (undefined));
   const [ignored, setIgnored] = useState("");
+  // For each column that is no setting: `skill`, `attributes`, or nothing to skip it.
+  const [meanings, setMeanings] = useState(/** @type {Map<string, string>} */ (new Map()));
+  const [withPasswords, setWithPasswords] = useState(false);
   const [problems, setProblems] = useState(/** @type {ConfigProblem[]} */ ([]));
+  const choose = (/** @type {File | undefined} */ chosen) => {
+    setFile(chosen);
+    setProblems([]);
+  };
   const run = async () => {
     if (!file) return;
     if (file.size > FILE_BYTES_MAX) throw new Error(t.configuration.tooLarge(FILE_BYTES_MAX / 1024 / 1024));
-    const ignored_columns = ignored
-      .split(",")
-      .map((title) => title.trim())
-      .filter((title) => title !== "");
+    const skipped = [...meanings].filter(([, meaning]) => !meaning).map(([title]) => title);
+    const ignored_columns = [...ignored.split(",").map((title) => title.trim()), ...skipped].filter(Boolean);
     const sheet = await call("Agents.ReadSheet", {
       file: base64(new Uint8Array(await file.arrayBuffer())),
       ignored_columns,
+      column_titles: Object.fromEntries(
+        [...meanings].map(([title, meaning]) => [title, `${meaning}:${nameFrom(title)}`]),
+      ),
       tenant: tenant(),
     });
+    setMeanings(new Map(sheet.unknown_columns.map((title) => [title, meanings.get(title) ?? ""])));
+    // The user first sees which columns would be skipped.
+    if (sheet.unknown_columns.some((title) => !meanings.has(title) && !ignored_columns.includes(title)))
+      return setProblems([]);
     setProblems(
       sheet.problems.map((problem) => ({
         ...problem,
@@ -51,19 +109,27 @@ export function Sheet() {
       })),
     );
     if (sheet.problems.length > 0) return;
+    /** @type {ConfigPlan[]} */
     const plans = [];
     for (const part of sheet.parts) plans.push(await planOf(part));
     // A second try goes on behind the parts that are applied.
     const [rest, applied] = [[...sheet.parts], { version: sheet.base_version, changes: 0 }];
+    const unhanded = plans.flatMap((plan) => plan.changes);
     confirmPlans(plans, async (comment) => {
       for (; rest[0]; rest.shift())
         Object.assign(
           applied,
           await change("Config.Apply", { ...requestOf(rest[0]), comment, base_version: applied.version }),
         );
+      if (withPasswords) await handOut(unhanded.splice(0));
       return applied;
     });
   };
+  const meaning = (/** @type {[string, string]} */ [title, chosen]) =>
+    field(
+      title,
+      select(chosen, (own) => setMeanings(new Map([...meanings, [title, own]])), Object.entries(t.people.meanings)),
+    );
   return card(
     { title: t.configuration.sheet, about: t.configuration.sheetAbout },
     html`
@@ -72,9 +138,11 @@ export function Sheet() {
       { submit: t.configuration.review, run, isDisabled: !file },
       html`
       <div class="filters">
-        ${field(t.configuration.file, fileInput(setFile, ".csv,.tsv,.txt"))}
+        ${field(t.configuration.file, fileInput(choose, ".csv,.tsv,.txt"))}
         ${field(t.configuration.ignored, input(ignored, setIgnored, { placeholder: t.configuration.ignoredHint }))}
       </div>
+      ${meanings.size > 0 && html`${notice(t.people.unknownColumns)}<div class="filters">${[...meanings].map(meaning)}</div>`}
+      <div>${checkbox(t.people.withPasswords, withPasswords, setWithPasswords)}<p class="hint">${t.people.withPasswordsHint}</p></div>
       ${problemList(problems, "bad")}`,
     )}`,
   );

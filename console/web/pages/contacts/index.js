@@ -1,27 +1,31 @@
 // Contacts: those who are there now, and the records of those who have ended.
 
 import { useState } from "preact/hooks";
-import { change, pages } from "../../lib/api.js";
+import { call, change, pages } from "../../lib/api.js";
 import {
   action,
   button,
   checkbox,
-  dateInput,
   dialogForm,
   field,
+  filter,
   input,
   openDialog,
   optionsOf,
   select,
 } from "../../lib/controls.js";
 import { saveCsv, wholeSeconds } from "../../lib/files.js";
-import { command, count, dateAndTime, daysAgo, duration, midnight, NONE, sortable, word } from "../../lib/format.js";
+import { command, count, dateAndTime, duration, NONE, sortable, word } from "../../lib/format.js";
+import { firstByLength } from "../../lib/longest.js";
+import { agentName, queueName } from "../../lib/names.js";
+import { nameFilter } from "../../lib/pickers.js";
 import { useReading } from "../../lib/reading.js";
-import { ask, asked, tenant } from "../../lib/route.js";
+import { asked, tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
-import { figure, table } from "../../lib/table.js";
+import { askedOrder, figure, table } from "../../lib/table.js";
 import { card, empty, html, loaded, notice, page, panel, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { askedAtLeast, askedDays, askedTime, dayFilters, secondsFilter, useCaller } from "./filters.js";
 import { contactLink, LiveContacts } from "./live.js";
 import { RecordingOf } from "./recording.js";
 import { Recordings } from "./recordings.js";
@@ -35,16 +39,33 @@ const RECORDS_READ = 200;
 const RECORDS_EXPORTED_MAX = 200_000;
 const DIRECTIONS = ["incoming", "outgoing", "internal", "promised"];
 
+const USUAL_ENDS = [
+  "abandoned",
+  "caller-hung-up",
+  "agent-hung-up",
+  "overflowed",
+  "waited-too-long",
+  "transferred",
+  "not-answered",
+];
+
 /** @type {Column<ContactRecord>[]} */
 const COLUMNS = [
-  { title: t.contacts.contact, cell: (record) => contactLink(record.id) },
+  { title: t.contacts.contact, cell: (record) => contactLink(record.id, record) },
   { title: t.contacts.began, cell: (record) => dateAndTime(record.began_utc_ms) },
-  { title: t.contacts.direction, cell: (record) => word(record.direction) },
-  { title: t.contacts.caller, cell: (record) => record.caller || NONE },
-  { title: t.queues.title, cell: (record) => record.queues.join(" → ") },
-  { title: t.agents.title, cell: (record) => record.agents.join(" → ") || record.placed_by || NONE },
-  figure(t.contacts.waited, (record) => record.waited_ms, duration),
-  figure(t.contacts.talked, (record) => record.talked_ms || undefined, duration),
+  { title: t.queues.title, cell: (record) => record.queues.map(queueName).join(" → ") },
+  {
+    title: t.agents.title,
+    cell: (record) => record.agents.map(agentName).join(" → ") || agentName(record.placed_by) || NONE,
+  },
+  {
+    ...figure(t.contacts.waited, (/** @type {ContactRecord} */ record) => record.waited_ms, duration),
+    sortBy: "waited",
+  },
+  {
+    ...figure(t.contacts.talked, (/** @type {ContactRecord} */ record) => record.talked_ms || undefined, duration),
+    sortBy: "talked",
+  },
   {
     title: t.contacts.ended,
     cell: ({ result, end_reason }) => (result !== "answered" && t.results[result]) || word(end_reason),
@@ -71,6 +92,29 @@ async function search(request, most, signal) {
     signal,
   );
   return { ...found, hasMore };
+}
+
+/**
+ * The first records of the whole time in the order that the user has chosen.
+ * @param {Request<"Contacts.Search">} request
+ * @param {{ sort_by: string, descending: boolean }} order
+ * @param {AbortSignal} signal
+ */
+async function searchSorted(request, { sort_by, descending }, signal) {
+  const by = sort_by === "waited" ? "waited" : "talked";
+  let isIncomplete = false;
+  const records = await firstByLength({
+    async readPage(range, page_token) {
+      const page = await call("Contacts.Search", { ...request, [by]: range, page_token }, signal);
+      isIncomplete ||= page.incomplete;
+      return { rows: page.records, next: page.next_page_token };
+    },
+    lengthMs: (record) => record[`${by}_ms`],
+    range: askedAtLeast(by),
+    descending,
+    most: RECORDS_READ,
+  });
+  return { records, isIncomplete, hasMore: records.length === RECORDS_READ };
 }
 
 /** @param {Request<"Contacts.Search">} request */
@@ -118,8 +162,7 @@ function Erase() {
 }
 
 const filterAsked = () => ({
-  from: asked("from") || daysAgo(0),
-  to: asked("to") || daysAgo(0),
+  ...askedDays(),
   queue: asked("queue").trim(),
   agent: asked("agent").trim(),
   outcome: asked("outcome").trim(),
@@ -127,54 +170,37 @@ const filterAsked = () => ({
 });
 
 function Records() {
-  // A caller's number stays out of the address, and so out of the browser's history.
-  const [caller, setCaller] = useState("");
+  const { caller, callerField } = useCaller();
   const [isShown, setShown] = useState(false);
-  const { from, to, ...names } = filterAsked();
+  const { queue, agent, outcome, direction } = filterAsked();
   /** @type {Request<"Contacts.Search">} */
   const request = {
-    ...names,
-    tenant: tenant(),
-    from_utc_ms: midnight(from),
-    to_utc_ms: midnight(to, 1),
-    caller: caller.trim(),
+    ...{ queue, agent, outcome, direction, caller, tenant: tenant(), ...askedTime() },
+    waited: askedAtLeast("waited"),
+    talked: askedAtLeast("talked"),
+    match_last_digits: true,
     caller_numbers: isShown ? "CALLER_NUMBERS_SHOWN" : "CALLER_NUMBERS_HIDDEN",
   };
-  const found = useReading(request, (signal) => search(request, RECORDS_READ, signal), { afterMs: caller ? 800 : 200 });
+  const order = askedOrder(COLUMNS);
+  const read = (/** @type {AbortSignal} */ signal) =>
+    order.sort_by ? searchSorted(request, order, signal) : search(request, RECORDS_READ, signal);
+  const found = useReading([request, order], read, { afterMs: caller ? 800 : 200 });
+  const none = empty(t.contacts.noRecords, caller && t.contacts.callerHint);
   const list = loaded(
     found,
     ({ records, hasMore, isIncomplete }) => html`
     ${isIncomplete && notice(t.common.incomplete, "warn")}
-    ${table({ label: t.contacts.records, columns: COLUMNS, rows: records, id: (record) => record.id, none: empty(t.contacts.noRecords), selected: asked("id") })}
-    ${hasMore && html`<p class="more muted">${t.contacts.latestOnly(count(records.length))}</p>`}`,
+    ${table({ label: t.contacts.records, columns: COLUMNS, rows: records, id: (record) => record.id, none, selected: asked("id") })}
+    ${hasMore && html`<p class="more muted">${(order.sort_by ? t.contacts.firstOnly : t.contacts.latestOnly)(count(records.length))}</p>`}`,
   );
+  const outcomes = new Set([...USUAL_ENDS, ...(found.data?.records.map((record) => record.outcome) ?? [])]);
   return html`
     <div class="filters">
-      ${field(
-        t.common.from,
-        dateInput(from, (from) => ask({ from })),
-      )}
-      ${field(
-        t.common.to,
-        dateInput(to, (to) => ask({ to })),
-      )}
-      ${field(
-        t.common.queue,
-        input(asked("queue"), (queue) => ask({ queue })),
-      )}
-      ${field(
-        t.common.agent,
-        input(asked("agent"), (agent) => ask({ agent })),
-      )}
-      ${field(
-        t.contacts.outcome,
-        input(asked("outcome"), (outcome) => ask({ outcome })),
-      )}
-      ${field(
-        t.contacts.direction,
-        select(names.direction, (direction) => ask({ direction }), optionsOf(DIRECTIONS, t.common.all, word)),
-      )}
-      ${seesNumbers() && field(t.contacts.caller, input(caller, setCaller))}
+      ${dayFilters()}${nameFilter("queue")}${nameFilter("agent")}
+      ${filter(t.contacts.outcomeOrEnd, "outcome", (value, set) => input(value, set, { list: "outcomes" }))}
+      <datalist id="outcomes">${[...outcomes].filter(Boolean).map((code) => html`<option value=${code}>${word(code)}</option>`)}</datalist>
+      ${filter(t.contacts.direction, "direction", (value, set) => select(value, set, optionsOf(DIRECTIONS, t.common.all, word)))}
+      ${secondsFilter(t.contacts.waitedAtLeast, "waited")}${secondsFilter(t.contacts.talkedAtLeast, "talked")}${callerField}
     </div>
     ${card(
       {
@@ -186,20 +212,21 @@ function Records() {
     )}`;
 }
 
+function Live() {
+  const { caller, callerField } = useCaller();
+  return html`
+    <div class="filters">${nameFilter("queue")}${callerField}</div>
+    ${card({ isFlush: true }, html`<${LiveContacts} queue=${asked("queue").trim()} caller=${caller} selected=${asked("id")} />`)}`;
+}
+
 export function ContactsPage() {
   const [tab, id] = [asked("tab") || "live", asked("id")];
   const isRecordings = tab === "recordings";
-  const { outcome, direction, ...filter } = filterAsked();
+  const { outcome, direction, ...shared } = filterAsked();
   const past = isRecordings
-    ? command("recording list", filter)
-    : command("contact search", { ...filter, outcome, direction });
+    ? command("recording list", shared)
+    : command("contact search", { ...shared, outcome, direction });
   const same = tab === "live" ? command("contact list", { queue: asked("queue") }) : past;
-  const live = html`
-    <div class="filters">${field(
-      t.common.queue,
-      input(asked("queue"), (queue) => ask({ queue })),
-    )}</div>
-    ${card({ isFlush: true }, html`<${LiveContacts} queue=${asked("queue").trim()} selected=${id} />`)}`;
   return page(
     {
       title: t.contacts.title,
@@ -209,7 +236,7 @@ export function ContactsPage() {
     },
     html`
       ${tabs({ live: t.contacts.live, ended: t.contacts.records, recordings: t.recordings.title }, tab)}
-      ${tab === "live" ? live : html`<${isRecordings ? Recordings : Records} />`}
-      ${id && panel(id, "id", html`<${isRecordings ? RecordingOf : Story} id=${id} />`)}`,
+      <${tab === "live" ? Live : isRecordings ? Recordings : Records} />
+      ${id && panel(isRecordings ? t.recordings.one : t.contacts.contact, "id", html`<${isRecordings ? RecordingOf : Story} id=${id} />`)}`,
   );
 }

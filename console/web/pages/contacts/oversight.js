@@ -2,11 +2,12 @@
 
 import { useState } from "preact/hooks";
 import { change } from "../../lib/api.js";
-import { action, button, dialogForm, field, input, openDialog } from "../../lib/controls.js";
+import { action, button, dialogForm, field, openDialog, optionsOf, select } from "../../lib/controls.js";
 import { duration } from "../../lib/format.js";
+import { agentName } from "../../lib/names.js";
 import { tenant } from "../../lib/route.js";
-import { keepUnsaved, may, ownAgent, session, unsaved } from "../../lib/session.js";
-import { badge, card, html } from "../../lib/ui.js";
+import { keepUnsaved, unsaved } from "../../lib/session.js";
+import { badge, html } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 
 /** @import { Contact } from "../../../api" */
@@ -20,27 +21,29 @@ export function oversightBadges({ oversight }) {
     ${collecting && badge(t.recordings.collecting, "")}
     ${recording === "on" && !collecting && badge(t.recordings.recorded, "")}
     ${pause_left_ms !== undefined && badge(t.recordings.paused(duration(pause_left_ms)), "warn")}
-    ${supervisors.map(({ supervisor, mode, ringing }) => badge(ringing ? t.recordings.supervisorRings(supervisor) : t.recordings.supervises(supervisor, mode), ""))}`;
+    ${supervisors.map(({ supervisor, mode, ringing }) => badge(ringing ? t.recordings.supervisorRings(agentName(supervisor)) : t.recordings.supervises(agentName(supervisor), mode), ""))}`;
 }
 
-/** @param {{ id: string }} props */
-function Collect({ id }) {
-  const [flow, setFlow] = useState(/** @type {{ flow?: string }} */ (unsaved("collect")).flow ?? "");
+/** @param {{ id: string, flows: string[] }} props */
+function Collect({ id, flows }) {
+  const [chosen, setFlow] = useState(/** @type {{ flow?: string }} */ (unsaved("collect")).flow ?? "");
+  const flow = flows.includes(chosen) ? chosen : (flows[0] ?? "");
   const run = async () => {
-    await change("Conversations.Collect", { id, flow: flow.trim(), tenant: tenant() });
+    await change("Conversations.Collect", { id, flow, tenant: tenant() });
     keepUnsaved("collect", { flow });
   };
   return dialogForm(
     { submit: t.recordings.collect, run },
-    html`<p>${t.recordings.collectAbout}</p>${field(t.recordings.flow, input(flow, setFlow, { required: true }))}`,
+    html`<p>${t.recordings.collectAbout}</p>${field(t.recordings.flow, select(flow, setFlow, optionsOf(flows)))}`,
   );
 }
 
 /**
  * An agent's buttons during a conversation.
  * @param {Contact} contact
+ * @param {string[]} flows Those that collect digits.
  */
-export function oversightActions({ id, oversight }) {
+export function oversightActions({ id, oversight }, flows) {
   const which = { id, tenant: tenant() };
   if (oversight?.collecting) return action(t.desk.backToCaller, () => change("Conversations.Resume", which), "small");
   const isPaused = oversight?.pause_left_ms !== undefined;
@@ -48,30 +51,6 @@ export function oversightActions({ id, oversight }) {
     ${oversight?.recording === "off" && action(t.recordings.record, () => change("Conversations.Record", which), "small")}
     ${oversight?.recording === "on" && action(t.recordings.pause, () => change("Conversations.PauseRecording", which), "small")}
     ${isPaused && action(t.recordings.resume, () => change("Conversations.ResumeRecording", which), "small")}
-    ${button(t.recordings.collect, () => openDialog(t.recordings.collect, html`<${Collect} id=${id} />`), "small")}
+    ${flows.length > 0 && button(t.recordings.collect, () => openDialog(t.recordings.collect, html`<${Collect} id=${id} flows=${flows} />`), "small")}
     ${oversight?.help_asked_ms === undefined && action(t.recordings.askForHelp, () => change("Conversations.AskForHelp", which), "small")}`;
-}
-
-/** @param {{ contact: Contact }} props */
-export function Supervise({ contact: { id, state, channel, oversight } }) {
-  const remembered = /** @type {{ name?: string }} */ (unsaved("supervisor")).name;
-  const [name, setName] = useState(remembered ?? (ownAgent() || session.value?.identity.name) ?? "");
-  if (state !== "connected" || channel !== "voice" || !may("Conversations.Supervise")) return null;
-  const supervisor = name.trim();
-  const own = oversight?.supervisors.find((one) => one.supervisor === supervisor);
-  const begin = async (/** @type {string} */ mode) => {
-    await change("Conversations.Supervise", { id, supervisor, mode, tenant: tenant() });
-    keepUnsaved("supervisor", { name });
-  };
-  const isInCall = own !== undefined && !own.ringing;
-  const offered = Object.entries(t.recordings.modes).filter(
-    ([mode]) => mode !== own?.mode && (mode !== "leave" || own) && (mode !== "take-over" || isInCall),
-  );
-  return card(
-    { title: t.recordings.supervise },
-    html`<div class="stack">
-      ${field(t.recordings.ownPhone, input(name, setName), t.recordings.ownPhoneHint)}
-      <p class="row">${offered.map(([mode, label]) => action(label, () => begin(mode), "small"))}</p>
-    </div>`,
-  );
 }

@@ -1,15 +1,16 @@
 // The list of recordings. They are kept longer than the records of their contacts.
 
-import { useState } from "preact/hooks";
-import { pages } from "../../lib/api.js";
-import { dateInput, field, input } from "../../lib/controls.js";
-import { count, dateAndTime, daysAgo, duration, midnight, NONE } from "../../lib/format.js";
+import { call, pages } from "../../lib/api.js";
+import { count, dateAndTime, duration, NONE } from "../../lib/format.js";
+import { firstByLength } from "../../lib/longest.js";
+import { agentName, queueName } from "../../lib/names.js";
+import { nameFilter } from "../../lib/pickers.js";
 import { useReading } from "../../lib/reading.js";
-import { ask, asked, tenant } from "../../lib/route.js";
-import { seesNumbers } from "../../lib/session.js";
-import { figure, table } from "../../lib/table.js";
+import { asked, tenant } from "../../lib/route.js";
+import { askedOrder, figure, table } from "../../lib/table.js";
 import { card, empty, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { askedAtLeast, askedTime, dayFilters, secondsFilter, useCaller } from "./filters.js";
 import { contactLink } from "./live.js";
 import { recordingState } from "./recording.js";
 
@@ -21,12 +22,11 @@ const RECORDINGS_READ = 200;
 
 /** @type {Column<Recording>[]} */
 const COLUMNS = [
-  { title: t.contacts.contact, cell: (row) => contactLink(row.contact) },
+  { title: t.contacts.contact, cell: (row) => contactLink(row.contact, row) },
   { title: t.contacts.began, cell: (row) => dateAndTime(row.began_utc_ms) },
-  { title: t.contacts.caller, cell: (row) => row.caller || NONE },
-  { title: t.common.queue, cell: (row) => row.queue },
-  { title: t.agents.title, cell: (row) => row.agents.join(" → ") || NONE },
-  figure(t.recordings.length, (row) => row.length_ms, duration),
+  { title: t.common.queue, cell: (row) => queueName(row.queue) },
+  { title: t.agents.title, cell: (row) => row.agents.map(agentName).join(" → ") || NONE },
+  { ...figure(t.recordings.length, (/** @type {Recording} */ row) => row.length_ms, duration), sortBy: "length" },
   { title: t.common.state, cell: recordingState },
 ];
 
@@ -46,43 +46,50 @@ async function search(request, signal) {
   return { ...found, hasMore };
 }
 
+/**
+ * @param {Request<"Recordings.List">} request
+ * @param {boolean} descending
+ * @param {AbortSignal} signal
+ */
+async function searchByLength(request, descending, signal) {
+  let isIncomplete = false;
+  const rows = await firstByLength({
+    async readPage(length, page_token) {
+      const page = await call("Recordings.List", { ...request, length, page_token }, signal);
+      isIncomplete ||= page.incomplete;
+      return { rows: page.recordings, next: page.next_page_token };
+    },
+    lengthMs: (row) => row.length_ms,
+    range: askedAtLeast("length"),
+    descending,
+    most: RECORDINGS_READ,
+  });
+  return { rows, isIncomplete, hasMore: rows.length === RECORDINGS_READ };
+}
+
 export function Recordings() {
-  // A caller's number stays out of the address, and so out of the browser's history.
-  const [caller, setCaller] = useState("");
-  const [from, to] = [asked("from") || daysAgo(0), asked("to") || daysAgo(0)];
+  const { caller, callerField } = useCaller();
   const request = {
-    tenant: tenant(),
-    from_utc_ms: midnight(from),
-    to_utc_ms: midnight(to, 1),
-    queue: asked("queue").trim(),
-    agent: asked("agent").trim(),
-    caller: caller.trim(),
+    ...{ tenant: tenant(), queue: asked("queue").trim(), agent: asked("agent").trim(), caller, ...askedTime() },
+    match_last_digits: true,
+    length: askedAtLeast("length"),
   };
-  const found = useReading(request, (signal) => search(request, signal), { afterMs: caller ? 800 : 200 });
+  const order = askedOrder(COLUMNS);
+  const read = (/** @type {AbortSignal} */ signal) =>
+    order.sort_by ? searchByLength(request, order.descending, signal) : search(request, signal);
+  const found = useReading([request, order], read, { afterMs: caller ? 800 : 200 });
   const filters = [
-    field(
-      t.common.from,
-      dateInput(from, (from) => ask({ from })),
-    ),
-    field(
-      t.common.to,
-      dateInput(to, (to) => ask({ to })),
-    ),
-    field(
-      t.common.queue,
-      input(asked("queue"), (queue) => ask({ queue })),
-    ),
-    field(
-      t.common.agent,
-      input(asked("agent"), (agent) => ask({ agent })),
-    ),
-    seesNumbers() && field(t.contacts.caller, input(caller, setCaller)),
+    dayFilters(),
+    nameFilter("queue"),
+    nameFilter("agent"),
+    secondsFilter(t.recordings.lastedAtLeast, "length"),
+    callerField,
   ];
   const list = loaded(
     found,
     ({ rows, hasMore, isIncomplete }) => html`
     ${isIncomplete && notice(t.common.incomplete, "warn")}
-    ${table({ label: t.recordings.title, columns: COLUMNS, rows, id: (row) => row.contact, none: empty(t.recordings.none), selected: asked("id") })}
+    ${table({ label: t.recordings.title, columns: COLUMNS, rows, id: (row) => row.contact, none: empty(t.recordings.none, caller && t.contacts.callerHint), selected: asked("id") })}
     ${hasMore && html`<p class="more muted">${t.common.firstOnly(count(rows.length))}</p>`}`,
   );
   return html`<div class="filters">${filters}</div>${card({ isFlush: true }, list)}`;

@@ -3,6 +3,7 @@
 import { call } from "../../lib/api.js";
 import { player } from "../../lib/controls.js";
 import { duration, isPlaced, timeOfDay, word } from "../../lib/format.js";
+import { agentName, queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
@@ -11,8 +12,8 @@ import { card, facts, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { contactActions, contactState } from "./live.js";
 import { OutcomeForm } from "./outcome.js";
-import { Supervise } from "./oversight.js";
 import { RecordingOf } from "./recording.js";
+import { Supervise } from "./supervise.js";
 
 /** @import { Event, Explanation } from "../../../api" */
 /** @typedef {"menu" | "dial" | "wait" | "offer" | "talk" | "hold" | "consultation"} Stage */
@@ -54,9 +55,10 @@ function whoOf(stage, { kind, flow, queue, to_queue, agent, to_agent, direction 
   // A promised callback has the events of any other callback as well.
   if (direction === "promised") return undefined;
   const isTransfer = kind === "contact-transferred";
-  if (stage === "wait") return isTransfer && to_agent ? undefined : to_queue || queue;
-  if (stage === "talk") return isTransfer ? to_agent || undefined : agent;
-  return { menu: flow, dial: agent, offer: agent, hold: "", consultation: to_agent || to_queue }[stage];
+  if (stage === "wait") return isTransfer && to_agent ? undefined : queueName(to_queue || queue);
+  if (stage === "talk") return isTransfer ? agentName(to_agent) || undefined : agentName(agent);
+  const consulted = agentName(to_agent) || queueName(to_queue);
+  return { menu: flow, dial: agentName(agent), offer: agentName(agent), hold: "", consultation: consulted }[stage];
 }
 
 /**
@@ -71,7 +73,7 @@ function stretches(events, untilMs) {
       const open = all.filter((one) => one.stage === stage && one.toMs === Infinity);
       // Of several phones that ring at once, one may stop alone.
       for (const one of open) {
-        if (ends.includes(event.kind) && (event.kind !== "offer-ended" || one.who === event.agent))
+        if (ends.includes(event.kind) && (event.kind !== "offer-ended" || one.who === agentName(event.agent)))
           one.toMs = event.cluster_time_ms;
       }
       const who = begins.includes(event.kind) ? whoOf(stage, event) : undefined;
@@ -118,7 +120,7 @@ function timeline({ story, contact, as_of }) {
 /** @param {Explanation} story */
 function why({ contact, decision, failed_offers, agents, ahead }) {
   const columns = [
-    { title: t.common.agent, cell: (/** @type {Explanation["agents"][0]} */ row) => row.name },
+    { title: t.common.agent, cell: (/** @type {Explanation["agents"][0]} */ row) => agentName(row.name) },
     {
       title: t.story.reason,
       kind: /** @type {const} */ ("wide"),
@@ -127,8 +129,8 @@ function why({ contact, decision, failed_offers, agents, ahead }) {
   ];
   return html`
     ${contact?.state === "queued" && html`<p>${t.story.ahead(ahead)}</p>`}
-    ${decision && html`<p>${t.story.decision(decision, duration(decision.idle_ms))}</p>`}
-    ${failed_offers.map((offer) => html`<p>${t.story.failedOffer(offer.agent, word(offer.how))}</p>`)}
+    ${decision && html`<p>${t.story.decision({ ...decision, agent: agentName(decision.agent), next_agent: agentName(decision.next_agent), strategy: word(decision.strategy) }, duration(decision.idle_ms))}</p>`}
+    ${failed_offers.map((offer) => html`<p>${t.story.failedOffer(agentName(offer.agent), word(offer.how))}</p>`)}
     ${!decision && contact?.state === "ended" && html`<p>${t.story.neverOffered}</p>`}
     ${agents.length > 0 && html`<details><summary>${t.story.eachAgent}</summary>${table({ label: t.story.eachAgent, columns, rows: agents, id: (row) => `${agents.indexOf(row)}`, none: "" })}</details>`}`;
 }
@@ -138,7 +140,7 @@ function Outcome({ id, queue, code, note }) {
   const settings = useCall("Settings.Show", { kind: "queue", name: queue, tenant: tenant() });
   const codes = JSON.parse(settings.data?.json ?? "{}").outcomes ?? [];
   const text = useNote(id, note);
-  return html`<${OutcomeForm} id=${id} codes=${codes} code=${code} note=${text === HIDDEN ? undefined : text} />`;
+  return html`<${OutcomeForm} id=${id} codes=${codes} code=${code} note=${text === HIDDEN ? undefined : text} mayRewrite />`;
 }
 
 /**
@@ -169,8 +171,8 @@ export function Story({ id }) {
         [t.contacts.direction, word(contact.direction)],
         [t.contacts.caller, contact.caller],
         [t.contacts.called, contact.called],
-        [t.common.queue, [...contact.visited, contact.queue].join(" → ")],
-        [t.common.agent, contact.agent],
+        [t.common.queue, [...contact.visited, contact.queue].map(queueName).join(" → ")],
+        [t.common.agent, agentName(contact.agent)],
         [t.story.cameIn, contact.ingress_site],
         [
           t.story.encryption,
@@ -183,8 +185,11 @@ export function Story({ id }) {
         ...Object.entries(contact.visit?.attributes ?? {}),
         [
           t.desk.voicemail,
-          hasVoicemail ? player(id, id, () => call("Contacts.GetVoicemail", { id, tenant: tenant() })) : "",
+          hasVoicemail
+            ? player(id, t.desk.voicemail, () => call("Contacts.GetVoicemail", { id, tenant: tenant() }))
+            : "",
         ],
+        [t.contacts.id, html`<code>${id}</code>`],
         [t.contacts.outcome, mayJudge ? "" : outcome],
         [t.contacts.note, mayJudge || !note ? "" : html`<${Note} id=${id} note=${note} />`],
       ])}

@@ -15,6 +15,7 @@ import {
   select,
 } from "../../lib/controls.js";
 import { dateAndTime, daysAgo, duration, sortable, timeOfDay } from "../../lib/format.js";
+import { queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { card, empty, html, loaded, notice } from "../../lib/ui.js";
@@ -52,6 +53,7 @@ function useQueue(queues) {
   const options = optionsOf(
     queues.map(({ name }) => name),
     t.calling.usualQueue,
+    queueName,
   );
   return { queue, choice: queues.length > 1 && field(t.calling.forQueue, select(queue, setQueue, options)) };
 }
@@ -77,7 +79,7 @@ function Abandoned({ agent }) {
   /** @param {ContactRecord} record */
   const entry = ({ id, began_utc_ms, caller, queues, waited_ms }) => html`
     <li class="row nowrap" key=${id}>
-      <span class="grow">${timeOfDay(began_utc_ms)} ${caller} <span class="muted">${queues.at(-1)} · ${duration(waited_ms)}</span></span>
+      <span class="grow">${timeOfDay(began_utc_ms)} ${caller} <span class="muted">${queueName(queues.at(-1) ?? "")} · ${duration(waited_ms)}</span></span>
       ${callBack(id, agent)}
     </li>`;
   return html`
@@ -129,7 +131,7 @@ export function Calling({ agent, queues, isInCall }) {
   const promises = list.data?.promises.map(
     ({ id, due_utc_ms, number, queue }) => html`
     <li class="row nowrap" key=${id}>
-      <span class="grow">${dateAndTime(due_utc_ms)} <span class="muted">${number} · ${queue}</span></span>
+      <span class="grow">${dateAndTime(due_utc_ms)} <span class="muted">${number} · ${queueName(queue)}</span></span>
       ${action(t.common.cancel, () => change("Dialling.CancelPromise", { id, agent, tenant: tenant() }), "small", { "aria-label": t.calling.cancelPromise(number) })}
     </li>`,
   );

@@ -1,11 +1,13 @@
 // A contact on the desk: who it is, and only the buttons that fit its state.
 
+import { useRef } from "preact/hooks";
 import { call, change } from "../../lib/api.js";
 import { action, button, cancel, closeDialog, openDialog, player } from "../../lib/controls.js";
 import { duration, isPlaced, word } from "../../lib/format.js";
+import { agentName, queueName } from "../../lib/names.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
-import { badge, facts, html } from "../../lib/ui.js";
+import { badge, facts, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { oversightActions, oversightBadges } from "../contacts/oversight.js";
 import { callBack, hasNumber, promise } from "./calling.js";
@@ -72,24 +74,38 @@ function writtenActions({ id, state }, agent) {
 }
 
 /**
+ * The node ends a request for help when a supervisor has come into the call.
+ * @param {{ contact: Contact }} props
+ */
+function Help({ contact }) {
+  const isAsking = contact.oversight?.help_asked_ms !== undefined;
+  const hasAsked = useRef(false);
+  hasAsked.current ||= isAsking;
+  return html`<div class="help" role="status">${hasAsked.current && notice(isAsking ? t.desk.helpIsAsked : t.desk.helpHasCome)}</div>`;
+}
+
+/**
  * @param {DeskContact} shown
  * @param {string} agent
+ * @param {string[]} flows Those that collect digits.
  */
-export function contactCard({ contact, record_url, typed }, agent) {
+export function contactCard({ contact, record_url, typed }, agent, flows) {
   if (!contact) return null;
   const { id, state, channel, direction, conversation, on_hold_ms, visit } = contact;
   const isMessage = visit?.voicemail_ms !== undefined;
   const party =
-    conversation && conversation.state !== "holding" && (conversation.agent || conversation.queue || t.desk.number);
+    conversation &&
+    conversation.state !== "holding" &&
+    (agentName(conversation.agent) || queueName(conversation.queue) || t.desk.number);
   const kind = isMessage ? t.desk.voicemail : word(direction === "incoming" ? channel : direction);
-  const stateText = isMessage && state === "connected" ? t.desk.taken : word(state);
+  const stateText = channel !== "voice" && state === "connected" ? t.desk.taken : word(state);
   const isReachable = state === "connected" && hasNumber(contact.caller) && direction !== "internal";
   const later = isReachable && promise({ agent, queues: [], contact: id });
   const hear = () => call("Contacts.GetVoicemail", { id, tenant: tenant() });
   return html`
-    <section class="card contact ${state === "offered" ? "ringing" : ""}" key=${id} aria-label=${id}><div class="body stack">
+    <section class="card contact ${state === "offered" ? "ringing" : ""}" key=${id} aria-label=${kind}><div class="body stack">
       <div class="row">
-        <span class="muted grow">${kind} · ${contact.queue}</span>
+        <span class="muted grow">${kind} · ${queueName(contact.queue)}</span>
         ${oversightBadges(contact)}
         ${on_hold_ms === undefined ? badge(stateText, "accent") : badge(t.desk.onHold(duration(on_hold_ms)), contact.held_too_long ? "warn" : "")}
       </div>
@@ -105,9 +121,11 @@ export function contactCard({ contact, record_url, typed }, agent) {
         [word(conversation?.state ?? ""), party ? `${party} (${word(conversation.party_state)})` : ""],
       ])}
       ${isMessage && (may("Contacts.GetVoicemail") ? player(id, t.desk.voicemail, hear) : html`<p class="hint">${t.desk.mayNotHear}</p>`)}
+      ${channel !== "voice" && !isMessage && state === "connected" && html`<p class="hint">${t.desk.textIsElsewhere}</p>`}
+      <${Help} key=${id} contact=${contact} />
       ${record_url.startsWith("https://") && html`<p><a href=${record_url} target="_blank" rel="noopener noreferrer">${t.desk.record}</a></p>`}
       <div class="row">${channel === "voice" ? callActions(contact, agent) : writtenActions(contact, agent)}</div>
-      ${channel === "voice" && state === "connected" && html`<div class="row">${oversightActions(contact)}${later}</div>`}
+      ${channel === "voice" && state === "connected" && html`<div class="row">${oversightActions(contact, flows)}${later}</div>`}
       ${isMessage && isReachable && html`<div class="row">${callBack(id, agent, "")}${later}</div>`}
     </div></section>`;
 }

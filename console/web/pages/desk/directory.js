@@ -3,6 +3,7 @@
 import { useState } from "preact/hooks";
 import { field, input } from "../../lib/controls.js";
 import { count } from "../../lib/format.js";
+import { queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { empty, html, loaded } from "../../lib/ui.js";
@@ -31,7 +32,7 @@ export function Directory({ agent, actions }) {
         ? empty(t.common.nothingFits)
         : html`<ul class="list directory">
             ${number}
-            ${queues.map(({ name, waiting }) => entry(name, t.desk.queueWith(count(waiting)), { queue: name }))}
+            ${queues.map(({ name, waiting }) => entry(queueName(name), t.desk.queueWith(count(waiting)), { queue: name }))}
             ${agents.map(({ name, display_name, site, free }) => entry(display_name || name, `${site} · ${free ? t.desk.free : t.desk.notFree}`, { agent: name }))}
           </ul>`,
     )}`;

@@ -2,19 +2,22 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { change } from "../../lib/api.js";
-import { action, button, field, input } from "../../lib/controls.js";
-import { command, count, duration, word } from "../../lib/format.js";
+import { action, button, cancel, closeDialog, field, input, openDialog } from "../../lib/controls.js";
+import { command, count, duration, reasonWords, word } from "../../lib/format.js";
+import { agentName, queueName } from "../../lib/names.js";
+import { nameFrom } from "../../lib/naming.js";
 import { useCall } from "../../lib/reading.js";
-import { ask, asked, tenant } from "../../lib/route.js";
-import { ownAgent } from "../../lib/session.js";
+import { ask, tenant } from "../../lib/route.js";
+import { deskAgent, may, ownAgent } from "../../lib/session.js";
+import { useRinging } from "../../lib/sound.js";
 import { follow } from "../../lib/stream.js";
 import { card, empty, html, loaded, loading, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { agentState } from "../agents.js";
-import { OutcomeForm } from "../contacts/outcome.js";
 import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
 import { Recent, useRecent, Voicemails } from "./lists.js";
+import { Notes } from "./notes.js";
 
 /** @import { DeskContact, DeskState } from "../../../api" */
 
@@ -22,26 +25,48 @@ const MORE_TIME_MS = 60_000;
 /** The reason of the pause of an agent whose colleague has the call on their desk. */
 const INTERNAL_CALL = "internal-call";
 
-/** A supervisor can open any agent's desk. */
-export const deskAgent = () => ownAgent() || asked("agent");
+/** @param {{ take: (reason: string) => Promise<unknown>, reasons: string[] }} props */
+function BreakReasons({ take, reasons }) {
+  const choice = (/** @type {string} */ reason) => action(reasonWords(reason), () => take(reason).then(closeDialog));
+  return html`<div class="choices">${reasons.map(choice)}</div><p>${cancel()}</p>`;
+}
 
-/** @param {{ desk: DeskState }} props */
-function State({ desk: { agent, wrap_up_left_ms, queues } }) {
+/** The click that begins a shift is the one moment at which a browser lets the desk ask for notifications. */
+function askForNotifications() {
+  if (globalThis.Notification?.permission === "default") Notification.requestPermission();
+}
+
+/** @param {{ desk: DeskState, reasons: string[] }} props */
+function State({ desk: { agent, wrap_up_left_ms, queues }, reasons }) {
   const [reason, setReason] = useState("");
   if (!agent) return null;
   const who = { name: agent.name, tenant: tenant() };
   const isOut = agent.login === "logged-out";
   const isAway = !isOut && ["not-ready", "paused"].includes(agent.work);
   const ready = (/** @type {string} */ label) => action(label, () => change("Agents.SetReady", who), "primary");
-  // A reason is one word in the center's figures.
-  const code = reason.trim().toLowerCase().replace(/\s+/g, "-");
-  const pause = html`
-    ${input(reason, setReason, { "aria-label": t.desk.reason, placeholder: t.desk.reason, class: "grow" })}
-    ${action(t.desk.takeBreak, () => change("Agents.SetNotReady", { ...who, reason: code }))}`;
+  const take = (/** @type {string} */ reason) => change("Agents.SetNotReady", { ...who, reason });
+  // A reason is one word of Latin letters in the center's figures. The break begins all the same.
+  const takeTyped = async () => {
+    const isUnspellable = reason.trim() !== "" && nameFrom(reason) === "";
+    await take(isUnspellable ? "other" : nameFrom(reason));
+    return isUnspellable ? t.desk.otherReason : undefined;
+  };
+  const pause =
+    reasons.length > 0
+      ? button(t.desk.takeBreak, () =>
+          openDialog(t.desk.takeBreak, html`<${BreakReasons} take=${take} reasons=${reasons} />`),
+        )
+      : html`
+        ${input(reason, setReason, { "aria-label": t.desk.reason, placeholder: t.desk.reason, class: "grow" })}
+        ${action(t.desk.takeBreak, takeTyped)}`;
+  const start = () => {
+    askForNotifications();
+    return change("Agents.LogIn", { ...who, ready: true });
+  };
   const logOut = action(t.desk.logOut, () => change("Agents.LogOut", who), "small");
   const wrapUp = html`${ready(t.desk.done)}${action(t.desk.moreTime, () => change("Agents.ExtendWrapUp", { ...who, by_ms: MORE_TIME_MS }))}`;
   const actions = isOut
-    ? action(t.desk.start, () => change("Agents.LogIn", { ...who, ready: true }), "primary")
+    ? action(t.desk.start, start, "primary")
     : isAway
       ? ready(t.desk.ready)
       : agent.then
@@ -59,7 +84,7 @@ function State({ desk: { agent, wrap_up_left_ms, queues } }) {
     ${!!agent.capacity.voice && agent.device !== "registered" && notice(t.desk.noPhone, "warn")}
     <div class="row nowrap">${agent.reason === INTERNAL_CALL ? html`<span class="muted">${t.calling.internal}</span>` : actions}</div>
     <div class="row nowrap">
-      <p class="hint grow">${queues.length > 0 && `${t.desk.waitingIn} ${queues.map((queue) => `${queue.name} ${count(queue.waiting)}`).join(" · ")}`}</p>
+      <p class="hint grow">${queues.length > 0 && `${t.desk.waitingIn} ${queues.map((queue) => `${queueName(queue.name)} ${count(queue.waiting)}`).join(" · ")}`}</p>
       ${!isOut && agent.then !== "logged-out" && logOut}
     </div>`,
   );
@@ -70,7 +95,7 @@ function State({ desk: { agent, wrap_up_left_ms, queues } }) {
  * @param {DeskContact | undefined} offered
  */
 function useAlert(offered) {
-  const [id, queue] = [offered?.contact?.id, offered?.contact?.queue ?? ""];
+  const [id, queue] = [offered?.contact?.id, queueName(offered?.contact?.queue ?? "")];
   useEffect(() => {
     if (!id) return;
     const title = document.title;
@@ -97,6 +122,13 @@ function Desk({ agent }) {
     return () => stop.abort();
   }, [agent, ofTenant]);
   useAlert(desk?.contacts.find(({ contact }) => contact?.state === "offered"));
+  // A call rings the phone, and nothing else does.
+  useRinging(
+    desk?.contacts.some(({ contact }) => contact?.state === "offered" && contact.channel !== "voice") ?? false,
+  );
+  const choices = useCall("Desk.Choices", may("Desk.Choices") ? { agent, tenant: ofTenant } : null, {
+    everyMs: 60_000,
+  }).data;
   // A call may fail before the desk has seen it, but its wrap-up is seen.
   const recent = useRecent(agent, [desk?.agent?.work, desk?.contacts.map((one) => one.contact?.id)].join());
 
@@ -113,25 +145,31 @@ function Desk({ agent }) {
   for (const id of touched.keys()) if (!open.has(id)) touched.delete(id);
   if (!desk) return loading();
 
-  const outcome = (/** @type {[string, DeskContact]} */ [id, { contact, outcomes, outcome: code, has_note }]) => {
+  const outcome = (/** @type {[string, DeskContact]} */ [id, shown]) => {
     const putAway = !isLive(id) && button(t.desk.later, () => redraw({ was: open.delete(id) }), "small");
     const saved = () => redraw({ now: touched.set(id, "saved") });
-    return html`<div key=${id} onInput=${() => touched.set(id, "typed")}>${card(
-      { title: t.desk.outcomeOf(contact?.caller || word(contact?.channel ?? "")), actions: putAway },
-      html`<${OutcomeForm} id=${id} agent=${agent} codes=${outcomes} code=${code} note=${has_note ? undefined : ""} saved=${saved} />`,
-    )}</div>`;
+    return html`<div key=${id} class="stack" onInput=${() => touched.set(id, "typed")}>
+      <${Notes} shown=${shown} agent=${agent} isLive=${isLive(id)} actions=${putAway} saved=${saved} />
+    </div>`;
   };
   const isInCall =
     desk.agent?.reason === INTERNAL_CALL || desk.contacts.some((one) => one.contact?.channel === "voice");
   const mayAsk = globalThis.Notification?.permission === "default";
   return html`
-    <div class="stack live"><${State} desk=${desk} />${desk.contacts.map((one) => contactCard(one, agent))}</div>
-    ${!isInCall && failure(recent.data?.records[0])}
-    ${[...open].map(outcome)}
-    <${Calling} agent=${agent} queues=${desk.queues} isInCall=${isInCall} />
-    <${Voicemails} agent=${agent} />
-    <${Recent} agent=${agent} queues=${desk.queues} list=${recent} />
-    ${mayAsk && html`<p>${button(t.desk.notify, () => Notification.requestPermission().then(() => redraw({})), "small")}</p>`}`;
+    <div class="stack">
+      <div class="stack live">
+        <${State} desk=${desk} reasons=${choices?.break_reasons ?? []} />
+        ${desk.contacts.map((one) => contactCard(one, agent, choices?.flows ?? []))}
+      </div>
+      ${!isInCall && failure(recent.data?.records[0])}
+      <${Calling} agent=${agent} queues=${desk.queues} isInCall=${isInCall} />
+    </div>
+    ${open.size > 0 && html`<div class="stack">${[...open].map(outcome)}</div>`}
+    <div class="stack">
+      <${Voicemails} agent=${agent} />
+      <${Recent} agent=${agent} queues=${desk.queues} list=${recent} />
+      ${mayAsk && html`<p>${button(t.desk.notify, () => Notification.requestPermission().then(() => redraw({})), "small")}</p>`}
+    </div>`;
 }
 
 function ChooseAgent() {
@@ -141,15 +179,15 @@ function ChooseAgent() {
     { title: t.desk.whose, about: t.desk.whoseAbout },
     html`
     ${field(t.common.search, input(search, setSearch, { type: "search" }))}
-    ${loaded(found, ({ agents }) => (agents.length === 0 ? empty(t.agents.none) : html`<div class="row">${agents.map(({ name }) => button(name, () => ask({ agent: name })))}</div>`))}`,
+    ${loaded(found, ({ agents }) => (agents.length === 0 ? empty(t.agents.none) : html`<div class="row">${agents.map(({ name }) => button(agentName(name), () => ask({ agent: name })))}</div>`))}`,
   );
 }
 
 export function DeskPage() {
   const agent = deskAgent();
   const head = {
-    title: agent && !ownAgent() ? t.desk.of(agent) : t.desk.title,
+    title: agent && !ownAgent() ? t.desk.of(agentName(agent)) : t.desk.title,
     command: agent && !ownAgent() ? command("agent show", { "": agent }) : "",
   };
-  return html`<div class="desk">${page(head, agent ? html`<${Desk} key=${agent} agent=${agent} />` : html`<${ChooseAgent} />`)}</div>`;
+  return html`<div class="desk">${page(head, agent ? html`<div class="desk-columns"><${Desk} key=${agent} agent=${agent} /></div>` : html`<${ChooseAgent} />`)}</div>`;
 }

@@ -4,8 +4,10 @@ import { useMemo } from "preact/hooks";
 import { change } from "../../lib/api.js";
 import { action, button, cancel, closeDialog, openDialog } from "../../lib/controls.js";
 import { duration, timeOfDay, word } from "../../lib/format.js";
+import { queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
+import { seesNumbers } from "../../lib/session.js";
 import { card, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { OutcomeForm } from "../contacts/outcome.js";
@@ -31,7 +33,7 @@ export function Voicemails({ agent }) {
     html`<ul class="list">${waiting.map(
       ({ id, queue, caller, waited_ms, visit }) => html`
     <li class="row nowrap" key=${id}>
-      <span class="grow">${queue} <span class="muted">${duration(visit?.voicemail_ms)} · ${t.common.ago(duration(waited_ms))}</span></span>
+      <span class="grow">${queueName(queue)} <span class="muted">${duration(visit?.voicemail_ms)} · ${t.common.ago(duration(waited_ms))}</span></span>
       ${hasNumber(caller) && callBack(id, agent)}
       ${action(t.desk.take, () => change("Contacts.Accept", { id, agent, tenant: tenant() }), "small")}
     </li>`,
@@ -59,14 +61,29 @@ const summary = ({ channel, caller, direction, result, talked_ms }) =>
     .filter(Boolean)
     .join(" · ");
 
+/**
+ * The list is read without notes, because the audit records each reading of one.
+ * @param {{ record: ContactRecord, agent: string, codes: string[] }} props
+ */
+function PastOutcome({ record: { id, began_utc_ms, outcome, has_note }, agent, codes }) {
+  const request = { agent, tenant: tenant(), from_utc_ms: began_utc_ms, to_utc_ms: began_utc_ms + 1 };
+  const shown = useCall(
+    "Contacts.Search",
+    has_note && seesNumbers() ? { ...request, caller_numbers: "CALLER_NUMBERS_SHOWN" } : null,
+    { isAudited: true },
+  );
+  const note = has_note ? shown.data?.records.find((record) => record.id === id)?.note : "";
+  return html`<${OutcomeForm} id=${id} agent=${agent} codes=${codes} code=${outcome} note=${note} saved=${closeDialog} />`;
+}
+
 /** @param {{ agent: string, queues: DeskQueue[], list: Reading<{ records: ContactRecord[] }> }} props */
 export function Recent({ agent, queues, list }) {
   /** @param {ContactRecord} record */
-  const judge = ({ id, outcome, has_note, queues: passed }) => {
-    const codes = queues.filter((queue) => passed.includes(queue.name)).flatMap((queue) => queue.outcomes);
+  const judge = (record) => {
+    const codes = queues.filter((queue) => record.queues.includes(queue.name)).flatMap((queue) => queue.outcomes);
     openDialog(
       t.contacts.outcome,
-      html`<${OutcomeForm} id=${id} agent=${agent} codes=${codes} code=${outcome} note=${has_note ? undefined : ""} saved=${closeDialog} /><p>${cancel()}</p>`,
+      html`<${PastOutcome} record=${record} agent=${agent} codes=${codes} /><p>${cancel()}</p>`,
     );
   };
   return card(

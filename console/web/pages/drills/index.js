@@ -1,17 +1,20 @@
 // Drills: whether the loss of each site would be survived, the drill that runs, and those that have run.
 
 import { h } from "preact";
+import { forPeople } from "../../lib/advice.js";
 import { call, change } from "../../lib/api.js";
 import { action, button, confirmed, openDialog } from "../../lib/controls.js";
 import { saveFile } from "../../lib/files.js";
 import { count, dateAndTime, duration, word } from "../../lib/format.js";
 import { useCall } from "../../lib/reading.js";
-import { may } from "../../lib/session.js";
+import { may, personOf } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
 import { badge, card, empty, html, loaded, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { ClusterPicture } from "../cluster-picture.js";
 import { latestDrill, toneOf } from "./latest.js";
 import { RunForm } from "./run.js";
+import { ScheduleForm } from "./schedule.js";
 
 /** @import { Drill, DrillKind, DrillSchedule, ListDrillsReply, ReadinessReply, SiteReadiness } from "../../../api" */
 /** @import { Column } from "../../lib/table.js" */
@@ -32,7 +35,7 @@ const siteCard = ({ site, survived, checks }, waits) =>
 
 /** @param {ReadinessReply} readiness @param {ReadinessReply | undefined} forecast */
 const readinessCards = ({ sites, warnings }, forecast) => html`
-  ${warnings.map((text) => notice(text, "bad"))}
+  ${warnings.map((text) => notice(forPeople(text), "bad"))}
   <div class="sites">${sites.map((site) =>
     siteCard(
       site,
@@ -76,7 +79,7 @@ const RUNS = [
   { title: t.drills.number, cell: ({ id }) => count(id) },
   { title: t.drills.began, cell: (drill) => dateAndTime(drill.began_utc_ms) },
   { title: t.drills.steps, kind: "wide", cell: ({ steps }) => steps.join(", ") },
-  { title: t.drills.startedBy, cell: (drill) => drill.started_by },
+  { title: t.drills.startedBy, cell: (drill) => personOf(drill.started_by) },
   {
     title: t.drills.verdict,
     cell: ({ verdict }) => badge(verdict ? word(verdict) : t.drills.running, toneOf(verdict)),
@@ -159,10 +162,14 @@ export function DrillsPage() {
   const readiness = useCall("Drills.Readiness", isAsked ? {} : null, { everyMs: 10_000 });
   const forecast = useCall("Drills.Readiness", isAsked ? { with_waits: true } : null, { everyMs: 300_000 }).data;
   const kinds = list.data?.kinds;
+  const taken = list.data?.schedules.map(({ name }) => name) ?? [];
   const actions =
-    may("Drills.Run") && kinds && !isRunning && button(t.drills.run, () => ask(kinds, "site-loss"), "primary");
+    kinds &&
+    html`
+    ${may("Drills.PutSchedule") && button(t.drills.schedule, () => openDialog(t.drills.schedule, h(ScheduleForm, { kinds, taken })))}
+    ${may("Drills.Run") && !isRunning && button(t.drills.run, () => ask(kinds, "site-loss"), "primary")}`;
   return page(
     { title: t.drills.title, about: t.drills.about, command: "tandem drill plan", actions },
-    html`${loaded(latest, latestDrill)}${isAsked && loaded(readiness, (now) => readinessCards(now, forecast))}${loaded(list, listCards)}`,
+    html`${loaded(latest, latestDrill)}${isRunning && may("Cluster.Links") && html`<${ClusterPicture} />`}${isAsked && loaded(readiness, (now) => readinessCards(now, forecast))}${loaded(list, listCards)}`,
   );
 }

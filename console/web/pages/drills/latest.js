@@ -3,7 +3,7 @@
 import { change } from "../../lib/api.js";
 import { action } from "../../lib/controls.js";
 import { count, dateAndTime, duration, word } from "../../lib/format.js";
-import { may } from "../../lib/session.js";
+import { may, personOf } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
 import { badge, card, facts, html, notice, verdict } from "../../lib/ui.js";
 import { t } from "../../texts.js";
@@ -31,9 +31,9 @@ function running(drill, { test_callers, real_callers, nodes_down }) {
   return card(
     {
       title: t.drills.isRunning(`${drill.id}`, drill.steps[drill.step_verdicts.length] ?? drill.name),
-      about: t.drills.by(drill.started_by, dateAndTime(drill.began_utc_ms)),
+      about: t.drills.by(personOf(drill.started_by), dateAndTime(drill.began_utc_ms)),
       actions: drill.stopped_by
-        ? badge(t.drills.stoppedBy(drill.stopped_by), "warn")
+        ? badge(t.drills.stoppedBy(personOf(drill.stopped_by)), "warn")
         : may("Drills.Stop") && action(t.drills.stop, stop, "danger"),
     },
     html`
@@ -71,7 +71,7 @@ export function latestDrill(status) {
   if (!drill) return null;
   if (!drill.verdict) return running(drill, status);
   const sentence = t.drills.ended(`${drill.id}`, word(drill.verdict).toLowerCase());
-  const detail = `${drill.steps.join(", ")}. ${t.drills.by(drill.started_by, dateAndTime(drill.began_utc_ms))}`;
+  const detail = `${drill.steps.join(", ")}. ${t.drills.by(personOf(drill.started_by), dateAndTime(drill.began_utc_ms))}`;
   return html`
     ${verdict(sentence, toneOf(drill.verdict), detail)}
     ${findings.map((text) => notice(text, toneOf(drill.verdict)))}

@@ -2,6 +2,7 @@
 
 import { bar } from "../../lib/charts.js";
 import { count, duration } from "../../lib/format.js";
+import { queueName } from "../../lib/names.js";
 import { figure, table } from "../../lib/table.js";
 import { html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
@@ -26,7 +27,7 @@ export const strandedNotice = ({ stranded, stranded_queues }) =>
   notice(
     t.rebalance.stranded(
       stranded,
-      stranded_queues.map((row) => row.queue),
+      stranded_queues.map((row) => queueName(row.queue)),
     ),
     "bad",
   );
@@ -47,7 +48,7 @@ const bars = (pair, top, show) =>
 
 /** @type {Column<PlacePreview>[]} */
 const PLACES = [
-  { title: t.common.queue, cell: (place) => place.queue },
+  { title: t.common.queue, cell: (place) => queueName(place.queue) },
   { title: t.common.site, cell: (place) => place.site },
   {
     ...figure(t.figures.waiting, (/** @type {PlacePreview} */ place) => place.waiting_after),

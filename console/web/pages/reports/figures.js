@@ -20,6 +20,7 @@ export const OF_CONTACTS = [
   figure("abandoned", "abandoned"),
   figure("service_level_ppm", "serviceLevel"),
   figure("speed_of_answer_ms", "speedOfAnswer"),
+  figure("service_level_2_ppm", "serviceLevelOfAll"),
   figure("wait_max_ms", "longestWait"),
   figure("handle_time_ms", "handleTime"),
   figure("talk_ms", "talk"),
@@ -49,6 +50,35 @@ export const OF_OUTGOING = [
 
 export const MISSED = figure("missed", "missed");
 export const REFUSED = figure("refused_unavailable", "refused");
+
+/** @typedef {Partial<Record<Field, Record<string, string>>>} Filters Those of Contacts that find what a figure counts. */
+
+/** @type {Filters} */
+export const CONTACT_FILTERS = {
+  offered: { direction: "incoming" },
+  answered: { direction: "incoming", talked: "0.001" },
+  abandoned: { outcome: "abandoned" },
+  service_level_ppm: { direction: "incoming", sort: "waited" },
+  service_level_2_ppm: { direction: "incoming", sort: "waited" },
+  speed_of_answer_ms: { direction: "incoming", talked: "0.001", sort: "waited" },
+  wait_max_ms: { direction: "incoming", talked: "0.001", sort: "waited" },
+  handle_time_ms: { talked: "0.001", sort: "talked" },
+  talk_ms: { talked: "0.001", sort: "talked" },
+};
+
+/** @type {Filters} */
+export const OUTGOING_FILTERS = {
+  calls: { direction: "outgoing" },
+  answered: { direction: "outgoing", outcome: "answered" },
+  busy: { direction: "outgoing", outcome: "busy" },
+  not_answered: { direction: "outgoing", outcome: "not-answered" },
+  wrong_number: { direction: "outgoing", outcome: "wrong-number" },
+  failed: { direction: "outgoing", outcome: "failed" },
+  cancelled: { direction: "outgoing", outcome: "cancelled" },
+  talk_ms: { direction: "outgoing", sort: "talked" },
+  internal: { direction: "internal" },
+  internal_talk_ms: { direction: "internal", sort: "talked" },
+};
 
 /** @param {Field} field */
 export const shown = (field) => (field.endsWith("_ppm") ? percent : field.endsWith("_ms") ? duration : count);

@@ -2,16 +2,29 @@
 
 import { pages } from "../../lib/api.js";
 import { chart } from "../../lib/charts.js";
-import { action, button, dateInput, field, input, optionsOf, select } from "../../lib/controls.js";
+import { action, dateInput, field, optionsOf, select } from "../../lib/controls.js";
 import { saveCsv } from "../../lib/files.js";
 import { command, count, daysAgo, midnight, percent, sortable, word } from "../../lib/format.js";
+import { displayName, picker } from "../../lib/pickers.js";
 import { useReading } from "../../lib/reading.js";
-import { ask, asked, here, tenant } from "../../lib/route.js";
+import { address, ask, asked, here, tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
 import { card, empty, facts, html, loaded, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { exported, MISSED, nameOf, OF_CONTACTS, OF_OUTGOING, OF_STAFF, REFUSED, shown } from "./figures.js";
+import {
+  CONTACT_FILTERS,
+  exported,
+  MISSED,
+  nameOf,
+  OF_CONTACTS,
+  OF_OUTGOING,
+  OF_STAFF,
+  OUTGOING_FILTERS,
+  REFUSED,
+  shown,
+} from "./figures.js";
+import { periodBefore, usualPeriods } from "./periods.js";
 
 /** @import { Request } from "../../lib/api.js" */
 /** @import { Column } from "../../lib/table.js" */
@@ -130,10 +143,23 @@ function charts(rows, periodOf, isOfStaff, isOutgoing) {
   </div>`;
 }
 
-/** @param {Figure[]} figures */
-const columnsOf = (figures) =>
+/** @typedef {(field: Field, name: string) => string} Link The address of the contacts behind a figure, if it has one. */
+
+/** @type {(text: string, to: string | undefined) => import("../../lib/ui.js").View} */
+const linked = (text, to) => (to ? html`<a href=${to}>${text}</a>` : text);
+
+/** @type {(now: number | undefined, before: number | undefined) => string} */
+const trend = (now = 0, before = 0) => (now > before ? "↑" : now < before ? "↓" : "=");
+
+/**
+ * @param {Figure[]} figures
+ * @param {Link} [link]
+ */
+const columnsOf = (figures, link) =>
   figures.map(({ field, title, about }) => ({
-    ...figure(title, (/** @type {Row} */ row) => row[field], shown(field)),
+    ...figure(title, (/** @type {Row} */ row) => row[field]),
+    cell: (/** @type {Row} */ row) =>
+      linked(shown(field)(row[field]), row[field] && nameOf(row) ? link?.(field, nameOf(row)) : ""),
     about,
   }));
 
@@ -156,11 +182,17 @@ export function ReportsPage() {
   const report = useReading(
     request,
     async (signal) => {
+      const earlier = periodBefore({ from, to });
       const parts = [{ together: true }, { by: "all", together: true }, { by: "all" }];
-      const [periods, total, names] = await Promise.all(parts.map((part) => read({ ...request, ...part }, signal)));
+      const compared = earlier.to_utc_ms > earlier.from_utc_ms ? [{ ...earlier, by: "all", together: true }] : [];
+      const [periods, total, names, before] = await Promise.all(
+        [...parts, ...compared].map((part) => read({ ...request, ...part }, signal)),
+      );
       return {
         periods: periods?.rows ?? [],
         total: total?.rows[0],
+        before: before?.rows[0],
+        earlier,
         names: names?.rows ?? [],
         isIncomplete: periods?.isIncomplete,
         request,
@@ -170,39 +202,71 @@ export function ReportsPage() {
     { afterMs: 200, everyMs: days <= 1 ? 15_000 : undefined },
   );
 
-  const content = loaded(report, ({ periods, total, names, isIncomplete, request: { subject, by }, days }) => {
-    if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
-    const isOfStaff = ["site", "agent"].includes(subject);
-    const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
-    const figures = isOutgoing
-      ? OF_OUTGOING
-      : isOfStaff
-        ? [...OF_STAFF, subject === "agent" ? MISSED : REFUSED]
-        : OF_CONTACTS;
-    const periodOf = periodNames(by, days <= 1);
-    /** @type {Column<Row>} */
-    const named = {
-      title: kind,
-      cell: (row) =>
-        nameOf(row) === ""
-          ? t.reports.removed
-          : subject === "tenant"
-            ? nameOf(row)
-            : html`<a href=${here({ name: nameOf(row) })}>${nameOf(row)}</a>`,
-      sort: nameOf,
-    };
-    const began = { title: t.reports.period, cell: periodOf };
-    return html`
+  const content = loaded(
+    report,
+    ({ periods, total, before, earlier, names, isIncomplete, request: { subject, by }, days }) => {
+      if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
+      const isOfStaff = ["site", "agent"].includes(subject);
+      const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
+      const figures = isOutgoing
+        ? OF_OUTGOING
+        : isOfStaff
+          ? [...OF_STAFF, subject === "agent" ? MISSED : REFUSED]
+          : OF_CONTACTS;
+      const periodOf = periodNames(by, days <= 1);
+      /** @type {Column<Row>} */
+      const named = {
+        title: kind,
+        cell: (row) =>
+          nameOf(row) === ""
+            ? t.reports.removed
+            : subject === "tenant"
+              ? nameOf(row)
+              : html`<a href=${here({ name: nameOf(row) })}>${displayName(kindOf(subject), nameOf(row))}</a>`,
+        sort: nameOf,
+      };
+      const began = { title: t.reports.period, cell: periodOf };
+      /** @type {Link} */
+      const link = (field, own) => {
+        const filters = (isOutgoing ? OUTGOING_FILTERS : CONTACT_FILTERS)[field];
+        if (!filters || !["queue", "agent", "tenant"].includes(kindOf(subject))) return "";
+        return address("contacts", {
+          tab: "ended",
+          from,
+          to,
+          ...filters,
+          ...(subject === "tenant" ? {} : { [kindOf(subject)]: own }),
+        });
+      };
+      const since = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" }).formatRange(
+        earlier.from_utc_ms,
+        Math.max(earlier.from_utc_ms, earlier.to_utc_ms - 1),
+      );
+      const tile = (/** @type {Figure} */ { field, title }) => html`
+      <div class="tile">
+        <p class="name">${title}</p>
+        <p class="value">${linked(shown(field)(total[field]), link(field, name))}</p>
+        ${before && html`<p class="muted">${t.reports.before(trend(total[field], before[field]), shown(field)(before[field]))}</p>`}
+      </div>`;
+      return html`
       ${isIncomplete && notice(t.common.incomplete, "warn")}
-      <div class="tiles">${figures.slice(0, 5).map(({ field, title }) => html`<div class="tile"><p class="name">${title}</p><p class="value">${shown(field)(total[field])}</p></div>`)}</div>
+      <div class="tiles">${figures.slice(0, 5).map(tile)}</div>
+      ${before && html`<p class="hint">${t.reports.comparedWith(since)}</p>`}
       ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
-      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, ...columnsOf(figures)], rows: names, id: nameOf, none: "" }))}
+      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
       ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
       ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
-  });
+    },
+  );
   const subjects = ["queue", "agent", "number", ...(may("Sites.List") ? ["site", "tenant"] : []), ...OUTGOING];
-  const range = (/** @type {number} */ days) =>
-    button(t.reports.range(days), () => ask({ from: daysAgo(days - 1), to: "", by: "" }));
+  const usual = Object.entries(usualPeriods());
+  const choosePeriod = (/** @type {string} */ chosen) => ask({ ...usual.find(([key]) => key === chosen)?.[1], by: "" });
+  const period = usual.find(([, own]) => own.from === from && own.to === to)?.[0] ?? "";
+  const periods = optionsOf(
+    usual.map(([key]) => key),
+    period ? undefined : t.reports.ownDays,
+    (key) => t.reports.periods[key] ?? key,
+  );
   const kind = kindOf(subject);
   const which =
     name && subject !== "site"
@@ -228,9 +292,10 @@ export function ReportsPage() {
           subject !== "tenant" &&
           field(
             t.common.name,
-            input(asked("name"), (name) => ask({ name }), { type: "search", placeholder: t.common.all }),
+            picker(kind, asked("name"), (name) => ask({ name }), { placeholder: t.common.all }),
           )
         }
+        ${field(t.reports.period, select(period, choosePeriod, periods))}
         ${field(
           t.common.from,
           dateInput(from, (from) => ask({ from })),
@@ -243,7 +308,6 @@ export function ReportsPage() {
           t.reports.by,
           select(by, (by) => ask({ by }), optionsOf(fitting, undefined, word)),
         )}
-        <div class="row">${[1, 7, 30, 365].map(range)}</div>
       </div>
       ${content}`,
   );

@@ -10,6 +10,7 @@ export const common = {
   agent: "Agent",
   /** @type {Text} */ ago: (time) => `${time} ago`,
   all: "All",
+  /** @type {Amount} */ andMore: (amount) => `and ${amount.toLocaleString()} more`,
   cancel: "Cancel",
   choose: "Choose…",
   close: "Close",
@@ -17,6 +18,7 @@ export const common = {
   exportCsv: "Export CSV",
   failed: "This could not be loaded",
   /** @type {Text} */ firstOnly: (amount) => `These are the first ${amount}. Narrow the search to see others.`,
+  /** @type {Text2} */ firstOf: (amount, all) => `These are the first ${amount} of ${all} in this order.`,
   from: "From",
   incomplete: "This node is still fetching history that it has missed, so some may be lacking. Try again in a minute.",
   loading: "Loading",
@@ -31,6 +33,7 @@ export const common = {
   queue: "Queue",
   refused: "Your role may not see this",
   refusedAdvice: "An administrator can give you another role.",
+  reloadAdvice: "The node that serves the console does not answer. Open the console at another node.",
   remove: "Remove",
   /** @type {Text} */ removeThis: (name) => `Remove ${name}`,
   sameCommand: "On the command line",
@@ -49,10 +52,34 @@ export const common = {
   views: "Views",
 };
 
+export const advice = {
+  /** @type {Text} */ askAdministrator: (why) => `${why.charAt(0).toUpperCase()}${why.slice(1)}. Ask an administrator.`,
+  callForbidden: "You may not call this number. Ask an administrator.",
+  /**
+   * Where the console does what a command with this subject does.
+   * @type {Record<string, string>}
+   */
+  places: {
+    agent: "Configuration › Agents",
+    calendar: "Configuration › Opening hours",
+    contact: "Contacts",
+    flow: "Configuration › Flows",
+    phone: "Configuration › Shared phones",
+    prompt: "Configuration › Prompts",
+    queue: "Configuration › Queues",
+    site: "Configuration › Sites",
+    tenant: "Configuration › Tenants",
+    trunk: "Configuration › Carriers",
+    user: "Users and audit",
+  },
+  /** @type {Text} */ setting: (title) => `“${title}”`,
+};
+
 export const units = {
   /** @type {Text} */ gigabytes: (amount) => `${amount} GB`,
   /** @type {Text} */ milliseconds: (amount) => `${amount} ms`,
   /** @type {Amount} */ percent: (amount) => `${amount}%`,
+  /** @type {Text} */ seconds: (amount) => `${amount} s`,
 };
 
 export const alone = {

@@ -2,7 +2,7 @@
 
 import { andOthers, listed, some } from "./phrases.js";
 
-/** @import { Decision, Leg } from "../../api" */
+/** @import { Decision, Leg } from "../../../api" */
 /** @import { Amount, Text, Text2 } from "./phrases.js" */
 
 export const figures = {
@@ -29,6 +29,7 @@ export const figures = {
   reached: "Answered",
   ready: "Ready",
   serviceLevel: "Service level",
+  serviceLevelOfAll: "Service level of all",
   speedOfAnswer: "Mean wait",
   talk: "Talk",
   talking: "Talking",
@@ -57,6 +58,8 @@ export const definitions = {
   reached: "Outside calls that the other party answered.",
   ready: "The time that agents waited for a contact.",
   serviceLevel: "Contacts answered within the queue's target, as a share of all that were answered.",
+  serviceLevelOfAll:
+    "Contacts that were answered or gave up within the queue's target, as a share of all that came (SL2).",
   speedOfAnswer: "The waits of answered contacts, divided by their number (ASA).",
   talk: "The time of all conversations, with holding.",
   wrapUp: "The time of all work after a contact.",
@@ -67,9 +70,10 @@ export const center = {
   title: "Center",
   /** @type {Text} */ allQueues: (amount) => `All ${amount} queues`,
   /** @type {Text2} */ busyOf: (busy, all) => `${busy} contacts, ${all} agents at work`,
+  carriersFail: "The carriers do not answer, so no call may get through. Tell whoever runs the cluster.",
   inTime: "All is well: nobody is waiting longer than their queue's target.",
   isNew: "The cluster runs, and has no queue yet.",
-  isNewAdvice: "Create a queue, give it a number, and add agents. This page then shows them live.",
+  isNewAdvice: "Once it has a queue, a number and agents, this page shows them live.",
   lastHour: "in the last hour",
   /** @type {(queue: string, wait: string, others: number) => string} */
   late: (queue, wait, others) => `Callers wait too long in ${queue} (up to ${wait})${andOthers(others)}.`,
@@ -80,6 +84,7 @@ export const center = {
     `${listed(nodes)} ${nodes.length === 1 ? "is" : "are"} down. Calls go on, and ${spare > 0 ? `${some(spare, "more node")} may` : "no other node may"} fail.`,
   noMajority: "This node hears no majority. No new caller is taken in here.",
   noNode: "No node is up",
+  noSiteServes: "Every site is drained, closed or has the weight 0, so no agent gets a contact.",
   now: "on the line now",
   /** @type {Text} */ ofAtWork: (all) => `of ${all} at work`,
   /** @type {Text} */ ofOffered: (all) => `of ${all} in the last hour`,
@@ -87,9 +92,25 @@ export const center = {
   /** @type {(queue: string, others: number) => string} */
   unstaffed: (queue, others) => `Contacts wait in ${queue}${andOthers(others)}, and nobody at work can take them.`,
   sitesOfAll: "The sites count all tenants. All else on this page is of the chosen one.",
+  /** @type {(trunk: string, fault: string, time: string) => string} */
+  trunkFails: (trunk, fault, time) =>
+    `The trunk ${trunk} has ${{ refused: "refused our registration", unanswered: "not answered our registration" }[fault] ?? "not answered"} since ${time}.`,
   wallboard: "Wallboard",
+  /** @type {Amount} */ withoutPhone: (amount) =>
+    amount === 1
+      ? "1 agent is ready, but their phone is not registered."
+      : `${some(amount, "agent")} are ready, but their phones are not registered.`,
+  /** @type {(nodes: string[]) => string} */
+  withoutRelay: (nodes) => `No new call is taken at ${listed(nodes)}, because the relay does not answer.`,
   /** @type {Amount} */ withCallbacks: (amount) => (amount > 0 ? `with ${some(amount, "callback")}` : "in all queues"),
   worstFirst: "Queues, the worst first",
+};
+
+/** @type {Record<string, Text>} */
+export const attention = {
+  emergency: (who) => `${who} is in an emergency call`,
+  help: (agent) => `${agent} asks for help`,
+  hold: (agent) => `${agent} has kept a caller on hold too long`,
 };
 
 export const emergencies = {
@@ -118,8 +139,8 @@ export const agents = {
   afterwards: "After the contact",
   import: "Import agents from a spreadsheet",
   inState: "For",
-  logIn: "Log in",
-  logOut: "Log out",
+  logIn: "Start shift",
+  logOut: "End shift",
   makeNotReady: "Set not ready",
   makeReady: "Set ready",
   none: "There is no agent yet",
@@ -131,6 +152,7 @@ export const agents = {
   /** @type {Text} */ releaseTitle: (name) => `Release ${name}`,
   skills: "Skills",
   theirDesk: "Desk",
+  userName: "User name",
 };
 
 export const contacts = {
@@ -139,16 +161,18 @@ export const contacts = {
   callback: "To be called back",
   callBack: "Call back",
   callBackAbout: "The caller is hung up on, keeps their place, and is called when an agent is free.",
-  /** @type {Text} */ callBackTitle: (id) => `Call ${id} back`,
+  callBackTitle: "Call this caller back",
   called: "Called",
   caller: "Caller",
+  callerHint: "Type the caller's whole number, or its last six or more digits.",
+  callerPlaceholder: "Last 6 digits",
   channel: "Channel",
   contact: "Contact",
   direction: "Direction",
   end: "End",
   endAbout: "This ends the contact. A call is hung up on both sides.",
   ended: "End",
-  /** @type {Text} */ endTitle: (id) => `End ${id}`,
+  endTitle: "End this contact",
   erase: "Erase a caller",
   eraseAbout:
     "This erases the caller's number, what they typed, their voicemail and the notes about them at every node. Times and figures stay. It cannot be undone.",
@@ -159,21 +183,29 @@ export const contacts = {
   erasedNobody: (tenant) =>
     `The tenant ${tenant} has no record of this caller. Check the spelling, as +441632960555. Whatever else is stored under this spelling is erased.`,
   eraseNow: "Erase for ever",
-  hiddenNote: "There is a note that is not shown here. What you type replaces it.",
-  /** @type {Text} */ isFirst: (id) => `${id} is now first in its line.`,
+  hiddenNote: "There is a note that is not shown here. What you type is added to it.",
+  id: "ID",
+  isFirst: "The contact is now first in its line.",
+  /** @type {Text} */ firstOnly: (amount) =>
+    `These are the first ${amount} of the whole time in this order. The export has all.`,
   /** @type {Text} */ latestOnly: (amount) => `These are the latest ${amount}. The export has all.`,
   live: "Live",
   noneLive: "Nobody waits or talks",
   noRecords: "No ended contact fits these filters",
   note: "Note",
+  notes: "Notes so far",
   outcome: "Outcome",
+  outcomeOrEnd: "Outcome or end",
   outcomeSaved: "The outcome is saved.",
   records: "Ended",
+  rewrite: "Correct the notes",
   saveOutcome: "Save outcome",
   showNumbers: "Show whole numbers (audited)",
   talked: "Talked",
+  talkedAtLeast: "Talked at least (s)",
   toFront: "To the front",
   waited: "Waited",
+  waitedAtLeast: "Waited at least (s)",
 };
 
 export const story = {
@@ -192,11 +224,11 @@ export const story = {
   decision: ({ agent, site, choice, strategy, next_agent }, idle) => {
     const why = {
       preferred: "it was waiting for them",
-      "preferred-site": `they were first by ${strategy} at the site that it preferred`,
+      "preferred-site": `they were first by ${strategy.toLowerCase()} at the site that it preferred`,
       "last-resort": "nobody else was free, although they had dropped it before",
     }[choice];
     const next = next_agent ? ` ${next_agent} would have been next.` : "";
-    return `It was offered to ${agent} at ${site} because ${why ?? `they were first by ${strategy}`}. They had been idle for ${idle}.${next}`;
+    return `It was offered to ${agent} at ${site} because ${why ?? `they were first by ${strategy.toLowerCase()}`}. They had been idle for ${idle}.${next}`;
   },
   eachAgent: "Why not somebody else",
   /** @type {Text2} */ failedOffer: (agent, how) => `An offer to ${agent} came to nothing: ${how.toLowerCase()}.`,
@@ -221,6 +253,7 @@ export const story = {
 export const recordings = {
   title: "Recordings",
   askForHelp: "Ask for help",
+  askForPhone: "An administrator can make you one.",
   collect: "Collect digits",
   collectAbout: "The caller goes through this call flow. You hear nothing of it, and it is not recorded.",
   collecting: "Caller is typing",
@@ -236,8 +269,10 @@ export const recordings = {
   helpAsked: "Asks for help",
   hold: "Set a legal hold",
   keptUntil: "Kept until",
+  lastedAtLeast: "Lasted at least (s)",
   length: "Length",
   lift: "Lift the hold",
+  makePhone: "Make an agent for your phone.",
   marks: {
     agent: "Talk",
     queue: "Wait",
@@ -250,14 +285,18 @@ export const recordings = {
   },
   modes: { listen: "Listen", whisper: "Whisper", join: "Join", "take-over": "Take over", leave: "Leave" },
   none: "No recording fits these filters",
+  /** @type {Text} */ noPhone: (name) => `You listen on an agent's phone, and there is no agent ${name}.`,
+  /** @type {Text} */ noSuchAgent: (name) => `There is no agent ${name}. Choose one from the list.`,
   one: "Recording",
+  otherPhone: "Use another phone",
   ownPhone: "Your phone",
-  ownPhoneHint: "The agent whose phone rings for you.",
+  ownPhoneHint: "The agent whose phone rings for you. This browser remembers it.",
   pause: "Pause recording",
   /** @type {Text} */ paused: (time) => `Paused, ${time} left`,
   record: "Record",
   recorded: "Recording",
   resume: "Resume recording",
+  /** @type {Text} */ ringsAt: (agent) => `The phone of ${agent} rings for you.`,
   said: "What the caller said",
   short: "Too few copies",
   supervise: "Supervise",
@@ -272,15 +311,29 @@ export const reports = {
   title: "Reports",
   /** @type {Text} */ about: (zone) => `Days and hours are those of ${zone}.`,
   backwards: "The first date is after the last one.",
+  /** @type {Text2} */ before: (trend, value) => `${trend} from ${value}`,
   by: "By",
   /** @type {Text} */ byName: (subject) => `By ${subject.toLowerCase()}`,
   byPeriod: "By period",
+  /** @type {Text} */ comparedWith: (days) =>
+    `Compared with ${days}, or with as much of it as has passed of this period.`,
   definitions: "What the figures mean",
   nothing: "Nothing was counted in this time",
   nothingAdvice: "Choose more days, or check the name.",
   ofNumbers: "A contact counts once for its number, when it ends. Wrap-up is not counted there.",
+  ownDays: "Other days",
   period: "Period",
-  /** @type {Amount} */ range: (days) => (days === 1 ? "Today" : days === 365 ? "Year" : `${days} days`),
+  /** @type {Record<string, string>} */
+  periods: {
+    lastMonth: "Last month",
+    lastWeek: "Last week",
+    thirtyDays: "30 days",
+    thisMonth: "This month",
+    thisWeek: "This week",
+    today: "Today",
+    year: "365 days",
+    yesterday: "Yesterday",
+  },
   removed: "(removed)",
   subject: "Figures of",
 };
@@ -323,12 +376,16 @@ export const desk = {
   consult: "Consult",
   decline: "Decline",
   done: "Done, ready",
+  earlier: "Earlier contacts of this caller",
+  earlierUnsure: "Some could not be read just now.",
   finish: "Finish",
   free: "free",
   giveBack: "Give back",
   goOn: "Keep working",
   handOn: "Consult or transfer",
   hangUp: "Hang up",
+  helpHasCome: "A supervisor has answered your request for help.",
+  helpIsAsked: "Every supervisor at a console sees that you ask for help.",
   hold: "Hold",
   join: "Talk all three",
   later: "Later",
@@ -343,6 +400,7 @@ export const desk = {
   number: "number",
   /** @type {Text} */ of: (agent) => `Desk of ${agent}`,
   /** @type {Text} */ onHold: (time) => `On hold ${time}`,
+  otherReason: "Your break has begun. Its reason cannot be stored in these letters, so it is noted as “other”.",
   /** @type {Text} */ outcomeOf: (caller) => `Outcome for ${caller}`,
   pickUp: "Answer on your phone.",
   /** @type {Text} */ queueWith: (waiting) => `queue · ${waiting} waiting`,
@@ -355,6 +413,7 @@ export const desk = {
   take: "Take",
   takeBreak: "Take a break",
   taken: "Taken",
+  textIsElsewhere: "Read and answer it in the program from which it came. Press Finish here when you are done.",
   transfer: "Transfer",
   typed: "Typed",
   voicemail: "Voicemail",

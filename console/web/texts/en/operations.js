@@ -2,7 +2,7 @@
 
 import { listed, some } from "./phrases.js";
 
-/** @import { MembershipChange, Quorum } from "../../api" */
+/** @import { MembershipChange, Quorum } from "../../../api" */
 /** @import { Amount, Text, Text2 } from "./phrases.js" */
 
 export const drills = {
@@ -14,12 +14,14 @@ export const drills = {
   began: "Began",
   /** @type {Text2} */ by: (who, when) => `Started by ${who}, ${when}.`,
   /** @type {Text2} */ callers: (talking, waiting) => `${talking} talking, ${waiting} waiting`,
+  calendarHint: "A drill begins only while this calendar is open. Calendars are made under",
   data: "JSON",
   down: "Nodes that are down",
   drill: "Drill",
   encrypt: "Encrypt test calls",
   /** @type {Text2} */ ended: (id, verdict) => `Drill ${id}: ${verdict}.`,
   endsIn: "The fault ends in",
+  everyDays: "Days between two drills",
   hold: "Seconds that it lasts",
   /** @type {Text2} */ isRunning: (id, step) => `Drill ${id} is running: ${step}`,
   lastPass: "Last pass",
@@ -46,6 +48,7 @@ export const drills = {
   running: "Running",
   runs: "Past drills",
   runThis: "Run",
+  schedule: "Schedule a drill",
   start: "Start the drill",
   startedBy: "Started by",
   step: "Step",
@@ -155,13 +158,16 @@ export const cluster = {
   audioAbout: "Estimated quality (MOS, at best 4.4), and packets lost since the link came up.",
   /** @type {Text} */ backedUp: (folder) => `The backup is in ${folder}.`,
   backUp: "Back up now",
+  /** @type {Amount} */ callersHere: (amount) => `${some(amount, "caller")} came in here`,
   calls: "Calls",
+  /** @type {Amount} */ crossing: (amount) => some(amount, "call"),
   clockOff: "This node's clock is wrong.",
   drain: "Drain",
   drainAbout: "Its calls go to other nodes and relays, and nobody hears it. Do this before maintenance.",
   /** @type {Text} */ drainTitle: (node) => `Drain ${node}`,
   freeDisk: "Free disk",
   fromTo: "From, to",
+  lately: "Since you opened this page",
   lead: "Make leader",
   leadAbout: "Decisions pause for a moment. Calls go on.",
   /** @type {Text} */ leads: (node) => `${node} leads.`,
@@ -176,6 +182,8 @@ export const cluster = {
   /** @type {Text} */ notBy: (nodes) => `Not by ${nodes}`,
   noTrunks: "The cluster has no trunk of its own",
   noTrunksAdvice: "Add one under Configuration. Trunks in the nodes' settings files are not listed here.",
+  picture: "Sites and links",
+  pictureAbout: "Each link has its round trip, and the calls whose audio crosses it.",
   /** @type {Text2} */ quality: (mos, loss) => `${mos} · ${loss}%`,
   reachedBy: "Reached by",
   registration: "Registration",

@@ -1,0 +1,129 @@
+// Fields that offer the names that exist, so that nobody types one from memory.
+
+import { h } from "preact";
+import { useEffect, useId, useState } from "preact/hooks";
+import { t } from "../texts.js";
+import { call } from "./api.js";
+import { field, input } from "./controls.js";
+import { agentName, queueName } from "./names.js";
+import { isName, nameFrom } from "./naming.js";
+import { useReading } from "./reading.js";
+import { ask, asked, tenant } from "./route.js";
+import { may } from "./session.js";
+import { html } from "./ui.js";
+
+/** @import { Calls } from "../../api" */
+/** @import { Attributes } from "./controls.js" */
+
+const OFFERED_MAX = 100;
+
+/** @param {{ name: string }[]} rows */
+const names = (rows) => rows.map((row) => row.name);
+const own = () => ({ tenant: tenant() });
+
+/**
+ * For each kind, the call that lists it and how its names are read. Only agents are too many to read them all.
+ * @type {Record<string, [keyof Calls, (search: string) => Promise<string[]>]>}
+ */
+const LISTS = {
+  agent: [
+    "Agents.List",
+    async (search) => names((await call("Agents.List", { search, page_size: OFFERED_MAX, ...own() })).agents),
+  ],
+  calendar: ["Calendars.List", async () => names((await call("Calendars.List", own())).calendars)],
+  flow: ["Flows.List", async () => names((await call("Flows.List", own())).flows)],
+  list: ["Callers.List", async () => names((await call("Callers.List", own())).lists)],
+  number: [
+    "Queues.ListNumbers",
+    async () => (await call("Queues.ListNumbers", own())).numbers.map((row) => row.number),
+  ],
+  prompt: [
+    "Prompts.List",
+    async () => [
+      ...new Set(
+        names(
+          (await call("Prompts.List", own())).prompts.toSorted((a, b) => Number(a.first_set) - Number(b.first_set)),
+        ),
+      ),
+    ],
+  ],
+  queue: ["Queues.List", async () => (await call("Queues.List", own())).queues.map((row) => row.queue?.name ?? "")],
+  site: ["Sites.List", async () => names((await call("Sites.List", {})).sites)],
+  trunk: ["Trunks.List", async () => names((await call("Trunks.List", {})).trunks)],
+};
+
+/**
+ * A form may have many fields of one kind, and they share one reading while it is under way.
+ * @type {Map<string, Promise<string[]>>}
+ */
+const underWay = new Map();
+
+/**
+ * The names of one kind; `undefined` until they are read, and for a user who may not list them.
+ * @param {string} kind
+ */
+export function useNames(kind, search = "") {
+  const [needs, list] = LISTS[kind] ?? [];
+  const sent = kind === "agent" ? search.trim() : "";
+  const key = JSON.stringify([tenant(), kind, sent]);
+  const read = async () => {
+    if (list && !underWay.has(key))
+      underWay.set(
+        key,
+        list(sent).finally(() => underWay.delete(key)),
+      );
+    return underWay.get(key);
+  };
+  return useReading(needs && may(needs) ? key : null, read, { afterMs: sent ? 200 : 0 }).data;
+}
+
+/** @type {(kind: string, name: string) => string} */
+export const displayName = (kind, name) =>
+  kind === "queue" ? queueName(name) : kind === "agent" ? agentName(name) : name;
+
+/** @param {{ kind: string, value: string, set: (value: string) => void, more: Attributes }} props */
+function Picker({ kind, value, set, more }) {
+  const [list, all] = [useId(), useNames(kind, value)];
+  const option = (/** @type {string} */ name) => {
+    const shown = displayName(kind, name);
+    return html`<option key=${name} value=${name} label=${shown === name ? "" : shown} />`;
+  };
+  const typed = value.trim().toLowerCase();
+  const fitting = all?.filter(
+    (name) => kind === "agent" || `${name} ${displayName(kind, name)}`.toLowerCase().includes(typed),
+  );
+  return html`${input(value, set, { ...more, list })}<datalist id=${list}>${fitting?.slice(0, OFFERED_MAX).map(option)}</datalist>`;
+}
+
+/**
+ * @param {string} kind
+ * @param {string} value
+ * @param {(value: string) => void} set
+ * @param {Attributes} [more]
+ */
+export const picker = (kind, value, set, more = {}) => h(Picker, { kind, value, set, more });
+
+/** @param {{ kind: "queue" | "agent" }} props */
+function NameFilter({ kind }) {
+  const [typed, setTyped] = useState(/** @type {string | undefined} */ (undefined));
+  const sought = typed?.trim() ?? "";
+  const all = useNames(kind, sought) ?? [];
+  const isSought = (/** @type {string} */ text) => text.toLowerCase() === sought.toLowerCase();
+  const found = sought && (all.find(isSought) ?? all.find((one) => isSought(displayName(kind, one))));
+  // What is no name finds nothing, and is not refused.
+  const name = found ?? (isName(sought) ? sought : nameFrom(sought) || "-");
+  useEffect(() => {
+    if (typed !== undefined) ask({ [kind]: name });
+  }, [name, typed === undefined]);
+  // A link has changed the filter.
+  useEffect(() => {
+    if (asked(kind) !== name) setTyped(undefined);
+  }, [asked(kind)]);
+  return field(t.common[kind], picker(kind, typed ?? asked(kind), setTyped));
+}
+
+/**
+ * A filter by the name or the display name of a queue or an agent.
+ * @param {"queue" | "agent"} kind
+ */
+export const nameFilter = (kind) => h(NameFilter, { kind });

@@ -1,0 +1,12 @@
+// The English texts. The type checker refuses a translation that lacks one of them.
+
+import * as administration from "./en/administration.js";
+import * as center from "./en/center.js";
+import * as operations from "./en/operations.js";
+import * as setUp from "./en/set-up.js";
+import * as shared from "./en/shared.js";
+import * as words from "./en/words.js";
+
+export const texts = { ...administration, ...center, ...operations, ...setUp, ...shared, ...words };
+
+/** @typedef {typeof texts} Texts */
