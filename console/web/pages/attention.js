@@ -14,7 +14,7 @@ import { superviseButtons } from "./contacts/supervise.js";
 
 /** @import { Attention as Call } from "../../api" */
 
-const CALLS_UNFOLDED = 3;
+const CALLS_ON_THE_WALL = 3;
 
 /** @param {Call} call */
 const keyOf = ({ kind, contact }) => `${kind} ${contact}`;
@@ -39,11 +39,12 @@ export function Attention({ isWall }) {
         ${kind === "help" && !isWall && superviseButtons(contact, ["listen", "whisper", "join"])}
       </li>`;
   };
-  const folded = calls.slice(CALLS_UNFOLDED);
+  const unfolded = isWall ? CALLS_ON_THE_WALL : 1;
+  const folded = calls.slice(unfolded);
   return html`
     <div id="attention" class="live" role="status">${
       calls.length > 0 &&
-      html`<ul>${calls.slice(0, CALLS_UNFOLDED).map(line)}</ul>
+      html`<ul>${calls.slice(0, unfolded).map(line)}</ul>
         ${folded.length > 0 && html`<details><summary>${t.common.andMore(folded.length)}</summary><ul>${folded.map(line)}</ul></details>`}`
     }</div>`;
 }

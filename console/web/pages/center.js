@@ -239,10 +239,7 @@ function EmergencyCalls() {
   const calls = table({ label: title, columns: EMERGENCY_COLUMNS, rows, id: (call) => call.id, none: "" });
   return html`${
     warnings.length > 0 &&
-    card(
-      { title: outOfReach },
-      warnings.map((text) => html`<p>${forPeople(text)}</p>`),
-    )
+    html`<details class="notice warn"><summary>${outOfReach}</summary>${warnings.map((text) => html`<p>${forPeople(text)}</p>`)}</details>`
   }${rows.length > 0 && card({ title, isFlush: true }, calls)}`;
 }
 
