@@ -171,6 +171,15 @@ export class Person {
     await this.page.waitForFunction(() => !document.querySelector(".loading, :is(div, td)[aria-busy=true]"));
   }
 
+  /** What was loaded before the console began to fetch its other pages. */
+  firstPageBytes() {
+    return this.page.evaluate(() => {
+      const untilMs = performance.getEntriesByName("other pages")[0]?.startTime ?? Infinity;
+      const first = performance.getEntries().filter((entry) => entry.startTime < untilMs);
+      return first.reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0);
+    });
+  }
+
   async checkPage() {
     if (!(await this.page.evaluate("'axe' in window"))) await this.page.evaluate(axe.source);
     const { violations } = await this.page.evaluate("axe.run({ resultTypes: ['violations'], preload: false })");

@@ -9,11 +9,7 @@ await run(async () => {
   const ada = await Person.signIn("ada", { colorScheme: "dark" });
   await ada.sees("has no queue yet");
   await ada.sees("Get to your first call");
-  const loaded = await ada.page.evaluate(() => {
-    const [{ startTime: untilMs } = { startTime: Infinity }] = performance.getEntriesByName("other pages");
-    const first = performance.getEntries().filter((entry) => entry.startTime < untilMs);
-    return first.reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0);
-  });
+  const loaded = await ada.firstPageBytes();
   console.log(`the console has loaded with ${loaded} bytes`);
   assert(loaded > 20_000 && loaded <= 150_000);
   for (const address of [...PAGES, "nowhere"]) {

@@ -5,9 +5,7 @@ import { Person, run } from "./browser.mjs";
 await run(async () => {
   const ada = await Person.signIn("ada");
   await ada.sees("Queues, the worst first");
-  const bytes = await ada.page.evaluate(() =>
-    performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0),
-  );
+  const bytes = await ada.firstPageBytes();
   await ada.page.evaluate(async () => {
     const { call } = await import("/lib/api.js");
     window.measured = { lags_ms: [], longest_task_ms: 0 };
