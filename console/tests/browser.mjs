@@ -38,7 +38,10 @@ export const PAGES = [
   ...["users", "tokens", "sign-on", "audit"].map((tab) => `access?tab=${tab}`),
 ];
 
-export const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-proxy-server"] });
+export const browser = await chromium.launch({
+  executablePath: "/usr/bin/chromium", // The microphone is one that beeps, and is allowed without a question.
+  args: ["--no-proxy-server", "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream"],
+});
 
 export class Person {
   /** What the browser has logged as errors. */

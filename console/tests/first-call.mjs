@@ -1,7 +1,7 @@
 // A new administrator sets a center up in the console alone, and builds a menu. The actions are counted.
 
 import assert from "node:assert/strict";
-import { createHmac } from "node:crypto";
+import { createHmac, generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -72,7 +72,8 @@ async function firstCall(ada) {
 async function desk(ada, password) {
   const reasons = [{ key: "break_reasons", set: '{ 1 = "lunch", 2 = "training" }' }];
   assert.equal((await ada.call("Settings/Change", { kind: "tenant", name: "default", changes: reasons })).status, 200);
-  await ada.open("agents");
+  await ada.press("Longest calls");
+  await ada.page.locator("th[aria-sort=descending]").getByText("Talked").waitFor();
   await ada.row("Amy Okafor").getByRole("button", { name: "Listen" }).waitFor();
   const amy = await Person.signIn("amy.okafor", { password });
   await amy.sees("Call · Sales (UK)");
@@ -154,7 +155,15 @@ async function menu(ada) {
   await ada.press("Insert a step between menu and support-team");
   await ada.press(/^Play/);
   await box("Play").getByRole("img", { name: "Has a problem" }).waitFor();
-  await ada.pick("Prompt 1", "please-hold");
+  await ada.press("Upload or record one");
+  await ada.press("Record with the microphone");
+  await ada.sees("Stop recording");
+  // The prompt needs some sound in it.
+  await ada.page.waitForTimeout(1_500);
+  await ada.press("Stop recording");
+  await ada.type("Name", "own-voice");
+  await ada.press("Upload");
+  await ada.sees("own-voice", box("Play"));
   // A caller who is silent would never get out of this.
   await ada.pick("Then", "Play: say");
   await ada.sees("has no exit for a caller who presses nothing", ada.page.locator(".side"));
@@ -192,6 +201,40 @@ function oneTimeCode(key) {
     .update(step)
     .digest();
   return `${(sum.readUInt32BE(sum[19] & 15) & 0x7fff_ffff) % 1e6}`.padStart(6, "0");
+}
+
+/** The provider only describes itself. Signing on is tested without a browser. */
+async function signOn(ada) {
+  const key = generateKeyPairSync("rsa", { modulusLength: 2_048 }).publicKey.export({ format: "jwk" });
+  const describe = () => ({
+    issuer,
+    authorization_endpoint: `${issuer}/ask`,
+    token_endpoint: `${issuer}/token`,
+    jwks_uri: `${issuer}/keys`,
+    response_types_supported: ["code"],
+    subject_types_supported: ["public"],
+    id_token_signing_alg_values_supported: ["RS256"],
+    keys: [key],
+  });
+  const provider = createServer((_, response) =>
+    response.setHeader("content-type", "application/json").end(JSON.stringify(describe())),
+  );
+  await once(provider.listen(0, "127.0.0.1").unref(), "listening");
+  const issuer = `http://127.0.0.1:${provider.address().port}`;
+  await ada.open("access?tab=sign-on");
+  await ada.type("Issuer", issuer);
+  await ada.type("Client ID", "tandem");
+  await ada.type("Client secret", "its-secret");
+  await ada.type("Group", "leads");
+  await ada.within.getByRole("combobox", { name: "Role" }).selectOption("supervisor");
+  await ada.press("Save");
+  await ada.sees("Single sign-on is set up.");
+  const shown = await ada.call("SignOn/Show", { consistency: 1 });
+  assert.deepEqual(
+    [shown.has_client_secret, shown.provider.rules.map((rule) => `${rule.value} ${rule.grant.role}`)],
+    [true, ["leads supervisor"]],
+  );
+  provider.close();
 }
 
 async function otherPages(ada) {
@@ -264,5 +307,6 @@ await run(async () => {
   await forms(ada);
   await menu(ada);
   await verdict(ada);
+  await signOn(ada);
   await otherPages(ada);
 });

@@ -158,6 +158,23 @@ async function properties(seed) {
     await same(meaning(removed(withHours, "hours")), meaning(greeting));
   }
 
+  // A month is compared with the month before, a few days with the same days a week before, and more with as many days.
+  const { periodBefore } = await import("/pages/reports/periods.js");
+  const { sortable } = await import("/lib/format.js");
+  for (const [from, to, before] of [
+    ["2024-03-01", "2024-03-31", "2024-02-01 2024-03-01"],
+    ["2024-01-01", "2024-03-31", "2023-10-01 2024-01-01"],
+    ["2024-03-05", "2024-03-06", "2024-02-27 2024-02-29"],
+    ["2024-03-11", "2024-03-20", "2024-03-01 2024-03-11"],
+  ]) {
+    await same(
+      Object.values(periodBefore({ from, to }))
+        .map((ms) => sortable(ms).slice(0, 10))
+        .join(" "),
+      before,
+    );
+  }
+
   // The longest and the shortest rows of many pages are those that sorting them all would give.
   const lengths = Array.from({ length: 500 }, () => below(300));
   for (const descending of [true, false]) {

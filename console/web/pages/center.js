@@ -245,7 +245,9 @@ function EmergencyCalls() {
 
 export function CenterPage() {
   const shown = useStore(center);
-  const actions = html`<a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
+  const actions = html`
+    ${may("Contacts.Explain") && html`<a class="button" href=${address("contacts", { sort: "talked" })}>${t.center.longestCalls}</a>`}
+    <a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
   return page(
     { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions },
     html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown && may("Config.Apply") && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown, QUEUES_SHOWN) : loading()}`,

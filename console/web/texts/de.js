@@ -309,6 +309,7 @@ export const texts = {
     isNewAdvice: "Sobald er eine Warteschlange, eine Rufnummer und Agenten hat, zeigt diese Seite sie live.",
     lastHour: "in der letzten Stunde",
     late: (queue, wait, others) => `Anrufer warten zu lange in ${queue} (bis zu ${wait})${andOthers(others)}.`,
+    longestCalls: "Längste Gespräche",
     nobodyAtWork: "Niemand ist im Dienst, und niemand wartet.",
     nobodyWaits: "Alles in Ordnung: Niemand wartet.",
     nodesDown: (nodes, spare) =>

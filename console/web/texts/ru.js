@@ -303,6 +303,7 @@ export const texts = {
     isNewAdvice: "Когда появятся очередь, номер и операторы, эта страница покажет их в реальном времени.",
     lastHour: "за последний час",
     late: (queue, wait, others) => `Абоненты ждут слишком долго в очереди ${queue} (до ${wait})${andOthers(others)}.`,
+    longestCalls: "Самые долгие разговоры",
     nobodyAtWork: "На смене никого нет, и никто не ждёт.",
     nobodyWaits: "Всё в порядке: никто не ждёт.",
     nodesDown: (nodes, spare) =>

@@ -33,7 +33,7 @@ async function planOf(part) {
 
 /**
  * The file with the new agents' passwords. It is saved at once, because they exist nowhere else.
- * @param {ConfigChange[]} changes
+ * @param {ConfigChange[]} changes It is emptied once passwords are set, so that a second try sets none anew.
  */
 async function handOut(changes) {
   const added = changes.filter(({ kind, action }) => kind === "agent" && action === "add");
@@ -43,6 +43,7 @@ async function handOut(changes) {
   }));
   if (agents.length === 0) return;
   const all = await makeCredentials(agents, (done) => tell(t.people.progress(count(done), count(agents.length))));
+  changes.splice(0);
   const rows = all.map((one) => [
     one.name,
     one.server,
@@ -121,7 +122,7 @@ export function Sheet() {
           applied,
           await change("Config.Apply", { ...requestOf(rest[0]), comment, base_version: applied.version }),
         );
-      if (withPasswords) await handOut(unhanded.splice(0));
+      if (withPasswords) await handOut(unhanded);
       return applied;
     });
   };

@@ -53,6 +53,7 @@ function PersonForm() {
   const [typed, setTyped] = useState(
     /** @type {{ display_name: string, name?: string, site?: string, queues?: string[] }} */ ({ display_name: "" }),
   );
+  const [made, setMade] = useState("");
   const [sites, all = []] = [useNames("site"), useNames("queue")];
   const {
     display_name,
@@ -62,7 +63,9 @@ function PersonForm() {
   } = typed;
   const set = (/** @type {string} */ key) => (/** @type {unknown} */ value) => setTyped({ ...typed, [key]: value });
   const run = async () => {
-    await create("agent", name.trim(), { display_name: display_name.trim(), site, queues });
+    // A second try only makes the passwords.
+    if (made !== name) await create("agent", name.trim(), { display_name: display_name.trim(), site, queues });
+    setMade(name);
     const [credentials] = await makeCredentials([{ name: name.trim(), site }]);
     if (credentials) openDialog(display_name, handOut(credentials));
   };

@@ -77,6 +77,7 @@ export const center = {
   lastHour: "in the last hour",
   /** @type {(queue: string, wait: string, others: number) => string} */
   late: (queue, wait, others) => `Callers wait too long in ${queue} (up to ${wait})${andOthers(others)}.`,
+  longestCalls: "Longest calls",
   nobodyAtWork: "Nobody is at work, and nobody waits.",
   nobodyWaits: "All is well: nobody waits.",
   /** @type {(nodes: string[], spare: number) => string} */
