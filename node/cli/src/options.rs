@@ -87,7 +87,7 @@ fn change(notation: &Notation, verb: Verb, text: &str) -> Result<Change, String>
     let shape = notation.setting.shape;
     let is_signed = verb == Verb::Set && notation.is_repeated();
     let edit = match text.split_at_checked(1) {
-        None if shape.is_text() => {
+        _ if text.is_empty() && shape.is_text() => {
             return Ok(Change { key: notation.reset_key(), edit: Edit::Reset });
         }
         _ if is_signed && text.starts_with("--") => return Err("its value is missing".to_owned()),
@@ -202,3 +202,23 @@ macro_rules! arguments {
     )+};
 }
 arguments!(Put, Set);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: only an empty text resets a setting. One that begins with a letter of several bytes once did so too.
+    #[test]
+    fn any_letter_begins_a_text() {
+        let all = notations(tandem_routing::settings::Kind::Team);
+        let notation =
+            all.iter().find(|it| it.setting.key == "display_name").expect("a display name");
+        for (text, edit) in [
+            ("Équipe", Edit::Set("Équipe".into())),
+            ("李明", Edit::Set("李明".into())),
+            ("", Edit::Reset),
+        ] {
+            assert_eq!(change(notation, Verb::Set, text).map(|change| change.edit), Ok(edit));
+        }
+    }
+}
