@@ -13,7 +13,8 @@ export interface ListEmergencyCallsRequest { consistency: ("CONSISTENCY_LOCAL" |
 export interface EmergencyCall { id: string; began_utc_ms: number; kind: string; phone: string; agent: string; site: string; address: string; dialled: string; shown_number: string; trunk: string; state: string; talked_ms: number; }
 export interface ListEmergencyCallsReply { as_of?: AsOf; calls: EmergencyCall[]; warnings: string[]; }
 export interface OutgoingInterval { start_utc_ms: number; name: string; calls: number; answered: number; busy: number; not_answered: number; wrong_number: number; failed: number; cancelled: number; talk_ms: number; internal: number; internal_talk_ms: number; }
-export interface Access { roles: ("WHO_UNSPECIFIED" | "ADMIN" | "ENGINEER" | "SUPERVISOR" | "AGENT" | "VIEWER" | "ANYBODY")[]; scope: ("SCOPE_UNSPECIFIED" | "CLUSTER" | "TENANT" | "SELF"); right: ("NO_RIGHT" | "CALLER_NUMBERS" | "RECORDINGS"); agent_field: string; contact_field: string; }
+export interface Access { roles: ("WHO_UNSPECIFIED" | "ADMIN" | "ENGINEER" | "SUPERVISOR" | "AGENT" | "VIEWER" | "ANYBODY" | "WALLBOARD")[]; scope: ("SCOPE_UNSPECIFIED" | "CLUSTER" | "TENANT" | "SELF"); right: ("NO_RIGHT" | "CALLER_NUMBERS" | "RECORDINGS"); agent_field: string; contact_field: string; purview?: Purview; }
+export interface Purview { agents: string[]; contacts: string[]; queues: string[]; }
 export interface AsOf { node: number; index: number; cluster_time_ms: number; leader: number; silent_ms: number; last_index: number; alone?: Alone; }
 export interface Alone { since_utc_ms: number; is_linked: boolean; unmerged_contacts: number; }
 export interface AwaySite { site: string; since_utc_ms: number; agents: number; contacts: number; }
@@ -52,8 +53,8 @@ export interface UpgradeReply { machine_version: number; nodes: NodeUpgrade[]; }
 export interface NodeUpgrade { node: number; name: string; state: string; program_supports: number; }
 export interface BackupRequest { name: string; }
 export interface BackupReply { node: number; directory: string; index: number; rows: number; behind: boolean; storages: string[]; }
-export interface WatchCenterRequest { tenant: string; all_queues: boolean; }
-export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; away_sites: AwaySite[]; attention: Attention[]; all_trunks_fail: boolean; }
+export interface WatchCenterRequest { tenant: string; all_queues: boolean; team: string; queues: string[]; }
+export interface CenterUpdate { as_of?: AsOf; utc_ms: number; node: string; cut_off: boolean; is_snapshot: boolean; totals?: Load; queues: Load[]; gone_queues: string[]; trend: TrendPoint[]; cluster?: ClusterSummary; away_sites: AwaySite[]; attention: Attention[]; all_trunks_fail: boolean; alerts?: AlertList; }
 export interface Attention { kind: string; contact: string; agent: string; queue: string; for_ms: number; }
 export interface Load { queue: string; state: string; trouble: string; waiting: number; waiting_since_ms?: number; talking: number; callbacks: number; agents_ready: number; agents_logged_in: number; answer_within_ms: number; offered: number; answered: number; abandoned: number; service_level_ppm?: number; speed_of_answer_ms?: number; queues: number; queues_late: number; queues_unstaffed: number; ringing: number; agents_without_phone: number; }
 export interface TrendPoint { utc_ms: number; waiting: number; longest_wait_ms: number; agents_ready: number; abandoned: number; service_level_ppm?: number; }
@@ -81,7 +82,7 @@ export interface ServeAloneReply { }
 export interface SetSiteStateRequest { site: string; state: string; idempotency_key: string; }
 export interface SetSiteWeightRequest { site: string; weight: number; idempotency_key: string; }
 export interface SiteChangedReply { moved: number; more_follow: boolean; }
-export interface ListQueuesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
+export interface ListQueuesRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; team: string; }
 export interface ListQueuesReply { as_of?: AsOf; queues: QueueStatus[]; next_page_token: string; }
 export interface QueueStatus { queue?: Queue; waiting: number; offered: number; connected: number; agents_ready: number; agents_logged_in: number; longest_wait_ms: number; expected_wait_ms?: number; state: string; retires_to: string; callbacks: number; }
 export interface Queue { name: string; requirement: string; weight: number; site_choice: string; widen_after_ms: number; ring_ms: number; wrap_up_ms: number; length_max: number; wait_max_ms: number; strategy: string; steps: Step[]; reserve_after_ms: number[]; urgency?: Urgency; after_decline?: AfterDecline; wrap_up_max_ms: number; last_agent?: LastAgent; answer_within_ms: number; overflow: Overflow[]; hours?: Hours; balance?: Balance; also: Also[]; callback?: CallbackRule; settings: Record<string, string>; }
@@ -115,12 +116,12 @@ export interface Number { number: string; queue: string; requirement: string; pr
 export interface ListRule { list: string; refuse?: boolean; only?: boolean; priority?: number; }
 export interface PutNumberRequest { number?: Number; idempotency_key: string; tenant: string; }
 export interface RemoveNumberRequest { number: string; idempotency_key: string; tenant: string; }
-export interface ListAgentsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; page_size: number; page_token: string; search: string; queue: string; site: string; state: string; sort_by: string; descending: boolean; }
+export interface ListAgentsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); name: string; tenant: string; page_size: number; page_token: string; search: string; queue: string; site: string; state: string; sort_by: string; descending: boolean; team: string; }
 export interface ReadSheetRequest { file: string; ignored_columns: string[]; tenant: string; column_titles: Record<string, string>; }
 export interface Sheet { problems: ConfigProblem[]; parts: SheetPart[]; unchanged: number; base_version: number; unknown_columns: string[]; }
 export interface SheetPart { document: string; lines: Record<string, number>; }
 export interface ListAgentsReply { as_of?: AsOf; agents: Agent[]; next_page_token: string; total: number; }
-export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; has_password?: boolean; }
+export interface Agent { name: string; site: string; skills: Record<string, number>; queues: string[]; login: string; work: string; reason: string; device: string; contact: string; in_state_ms: number; idle_ms: number; phones: string[]; tiers: Record<string, Tier>; tally?: Tally; reserve: Record<string, number>; attributes: Record<string, string>; abroad: Record<string, ServiceAbroad>; capacity: Record<string, number>; beside: Record<string, Channels>; at_hand: AtHand[]; then: string; then_reason: string; on_hold_ms?: number; interruptible_by: Record<string, Channels>; settings: Record<string, string>; has_password?: boolean; team: string; }
 export interface Channels { channels: string[]; }
 export interface AtHand { contact: string; channel: string; offered: boolean; }
 export interface ServiceAbroad { queues: string[]; skills: Record<string, number>; }
@@ -157,12 +158,12 @@ export interface Phone { name: string; user: string; site: string; settings: Rec
 export interface SeatRequest { phone: string; agent: string; idempotency_key: string; tenant: string; }
 export interface SeatReply { }
 export interface RemovePhoneRequest { name: string; idempotency_key: string; tenant: string; }
-export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; sort_by: string; descending: boolean; caller: string; }
+export interface ListContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; limit: number; tenant: string; page_token: string; held_too_long: boolean; voicemail: boolean; voicemail_for: string; sort_by: string; descending: boolean; caller: string; team: string; }
 export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: boolean; next_page_token: string; total: number; }
-export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; match_last_digits: boolean; waited?: TimeRange; talked?: TimeRange; }
+export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; match_last_digits: boolean; waited?: TimeRange; talked?: TimeRange; team: string; }
 export interface TimeRange { from_ms: number; below_ms: number; }
 export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
-export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; }
+export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; teams: string[]; }
 export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; added_note: string; }
 export interface SetOutcomeReply { }
 export interface EraseCallerRequest { caller: string; idempotency_key: string; tenant: string; }
@@ -203,10 +204,10 @@ export interface CallBackRequest { id: string; to: string; idempotency_key: stri
 export interface CallBackReply { }
 export interface IntervalsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; last: number; tenant: string; agent: string; agents: boolean; from_utc_ms: number; to_utc_ms: number; page_size: number; page_token: string; }
 export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; outgoing: OutgoingInterval[]; kept_from_utc_ms: number; }
-export interface ReportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; subject: string; name: string; from_utc_ms: number; to_utc_ms: number; by: string; time_zone: string; together: boolean; page_token: string; }
+export interface ReportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; subject: string; name: string; from_utc_ms: number; to_utc_ms: number; by: string; time_zone: string; together: boolean; page_token: string; team: string; }
 export interface QueueInterval { start_ms: number; queue: string; offered: number; answered: number; answered_in_time: number; abandoned: number; abandoned_in_time: number; abandoned_short: number; ended_waiting: number; turned_away: number; wait_answered_ms: number; wait_abandoned_ms: number; wait_max_ms: number; handled: number; talk_ms: number; wrap_up_ms: number; offers: number; offers_failed: number; requeued: number; service_level_ppm?: number; service_level_2_ppm?: number; speed_of_answer_ms?: number; handle_time_ms?: number; overflowed_in: number; overflowed_out: number; refused_full: number; refused_closed: number; refused_away: number; ringing_ms: number; ring_time_ms?: number; callbacks: number; called_back: number; hold_ms: number; start_utc_ms: number; }
 export interface SiteInterval { start_ms: number; site: string; answered: number; from_elsewhere: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; refused_unavailable: number; }
-export interface AgentInterval { start_ms: number; agent: string; site: string; offers: number; answered: number; missed: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; }
+export interface AgentInterval { start_ms: number; agent: string; site: string; offers: number; answered: number; missed: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; team: string; }
 export interface PlanRequest { weights: Record<string, number>; agents: MembershipChange[]; steps: number; every_ms: number; idempotency_key: string; tenant: string; strand: boolean; confirmation: string; }
 export interface PlanForecast { horizon_ms: number; arrivals: number; arrived_within_ms: number; sites: SiteForecast[]; total?: SiteForecast; }
 export interface SiteForecast { site: string; before?: Prospect; after?: Prospect; }
@@ -288,7 +289,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -307,7 +308,7 @@ export interface StepSums { flow: string; step: string; entered: number; hung_up
 export interface StepSumsReply { as_of?: AsOf; steps: StepSums[]; }
 export interface RatingSums { name: string; asked: number; given: number; mean?: number; ratings: number[]; }
 export interface RatingSumsReply { as_of?: AsOf; queues: RatingSums[]; agents: RatingSums[]; }
-export interface Grant { role: string; agent: string; rights: string[]; }
+export interface Grant { role: string; agent: string; rights: string[]; teams: string[]; queues: string[]; }
 export interface Identity { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; web_urls: string[]; calls: string[]; }
 export interface ListWaysRequest { }
 export interface ListWaysReply { sign_on: boolean; }
@@ -396,7 +397,7 @@ export interface CollectDigitsRequest { id: string; flow: string; idempotency_ke
 export interface SuperviseRequest { id: string; supervisor: string; mode: string; idempotency_key: string; tenant: string; }
 export interface Recording { contact: string; state: string; queue: string; agents: string[]; caller: string; called: string; began_utc_ms: number; length_ms: number; expires_utc_ms: number; held: boolean; caller_was_told: boolean; sites: string[]; short_of_copies: boolean; marks: RecordingMark[]; storage: string; }
 export interface RecordingMark { kind: string; from_ms: number; to_ms: number; name: string; }
-export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; match_last_digits: boolean; length?: TimeRange; }
+export interface ListRecordingsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; caller: string; held: boolean; page_size: number; page_token: string; match_last_digits: boolean; length?: TimeRange; team: string; }
 export interface ListRecordingsReply { as_of?: AsOf; recordings: Recording[]; next_page_token: string; incomplete: boolean; }
 export interface RecordingAudio { recording?: Recording; audio: string; }
 export interface EraseRecordingRequest { id: string; from_ms?: number; to_ms?: number; idempotency_key: string; tenant: string; }
@@ -412,6 +413,34 @@ export interface StorageTrial { node: string; checks: StorageCheck[]; }
 export interface StorageCheck { what: string; took_ms: number; failure: string; }
 export interface RemoveStorageRequest { name: string; forget: boolean; }
 export interface RemoveStorageReply { }
+export interface ListTeamsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListTeamsReply { as_of?: AsOf; teams: Team[]; }
+export interface Team { name: string; display_name: string; parent: string; agents: number; }
+export interface RemoveTeamRequest { name: string; idempotency_key: string; tenant: string; }
+export interface BoardRequest { tenant: string; team: string; queues: string[]; }
+export interface BoardReply { as_of?: AsOf; tiles: Tile[]; states: Record<string, number>; }
+export interface Tile { agent: string; display_name: string; team: string; work: string; reason: string; in_state_ms: number; contact: string; queue: string; on_hold_ms?: number; lacks_phone: boolean; asks_for_help: boolean; level: string; }
+export interface ListAlertsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface AlertList { alerts: Alert[]; total: number; as_of?: AsOf; }
+export interface Alert { rule: string; measure: string; level: string; queue: string; agent: string; team: string; amount: number; since_ms: number; }
+export interface AlertRule { name: string; measure: string; queue: string; team: string; amber?: number; red?: number; for_ms: number; problem: string; }
+export interface ListAlertRulesReply { as_of?: AsOf; rules: AlertRule[]; }
+export interface PutAlertRuleRequest { rule?: AlertRule; idempotency_key: string; tenant: string; }
+export interface RemoveAlertRuleRequest { name: string; idempotency_key: string; tenant: string; }
+export interface AlertRuleChangedReply { }
+export interface SavedReport { name: string; title: string; subject: string; only: string; team: string; by: string; time_zone: string; period: string; at: string; calendar: string; mail_to: string[]; webhook: string; author: string; next_utc_ms: number; last_sent_utc_ms: number; failure: string; }
+export interface ListSavedReportsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface ListSavedReportsReply { as_of?: AsOf; reports: SavedReport[]; has_mail_server: boolean; webhooks: string[]; }
+export interface PutSavedReportRequest { report?: SavedReport; idempotency_key: string; tenant: string; }
+export interface SavedReportRequest { name: string; idempotency_key: string; tenant: string; }
+export interface SavedReportChangedReply { }
+export interface MailServer { host: string; port: number; security: string; user: string; from: string; domains: string[]; }
+export interface ShowMailRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); }
+export interface ShowMailReply { as_of?: AsOf; server?: MailServer; }
+export interface SetMailRequest { server?: MailServer; password: string; idempotency_key: string; }
+export interface RemoveMailRequest { idempotency_key: string; }
+export interface TestMailRequest { to: string; }
+export interface MailChangedReply { }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -427,6 +456,10 @@ export interface Calls {
   "Agents.SetPin": [SetPinRequest, SetPasswordReply];
   "Agents.SetReady": [SetReadyRequest, AgentStateReply];
   "Agents.SetStates": [SetAgentStatesRequest, BatchReply];
+  "Alerts.List": [ListAlertsRequest, AlertList];
+  "Alerts.ListRules": [ListAlertsRequest, ListAlertRulesReply];
+  "Alerts.PutRule": [PutAlertRuleRequest, AlertRuleChangedReply];
+  "Alerts.RemoveRule": [RemoveAlertRuleRequest, AlertRuleChangedReply];
   "Audit.List": [ListAuditRequest, ListAuditReply];
   "Calendars.List": [ListCalendarsRequest, ListCalendarsReply];
   "Calendars.Put": [PutCalendarRequest, PutCalendarReply];
@@ -518,6 +551,10 @@ export interface Calls {
   "Hosts.List": [ListHostsRequest, ListHostsReply];
   "Hosts.Put": [PutHostRequest, HostChangedReply];
   "Hosts.Remove": [RemoveHostRequest, HostChangedReply];
+  "Mail.Remove": [RemoveMailRequest, MailChangedReply];
+  "Mail.Set": [SetMailRequest, MailChangedReply];
+  "Mail.Show": [ShowMailRequest, ShowMailReply];
+  "Mail.Test": [TestMailRequest, MailChangedReply];
   "Phones.List": [ListPhonesRequest, ListPhonesReply];
   "Phones.Remove": [RemovePhoneRequest, PutReply];
   "Phones.Seat": [SeatRequest, SeatReply];
@@ -549,6 +586,10 @@ export interface Calls {
   "Recordings.List": [ListRecordingsRequest, ListRecordingsReply];
   "Recordings.Play": [ShowContactRequest, RecordingAudio];
   "Recordings.Show": [ShowContactRequest, Recording];
+  "SavedReports.List": [ListSavedReportsRequest, ListSavedReportsReply];
+  "SavedReports.Put": [PutSavedReportRequest, SavedReportChangedReply];
+  "SavedReports.Remove": [SavedReportRequest, SavedReportChangedReply];
+  "SavedReports.Send": [SavedReportRequest, SavedReportChangedReply];
   "Sessions.BeginSignOn": [BeginSignOnRequest, BeginSignOnReply];
   "Sessions.ChangePassword": [ChangePasswordRequest, UserChangedReply];
   "Sessions.FinishSignOn": [FinishSignOnRequest, SignInReply];
@@ -578,6 +619,9 @@ export interface Calls {
   "Storages.Put": [PutStorageRequest, Storage];
   "Storages.Remove": [RemoveStorageRequest, RemoveStorageReply];
   "Storages.Test": [TestStorageRequest, TestStorageReply];
+  "Teams.Board": [BoardRequest, BoardReply];
+  "Teams.List": [ListTeamsRequest, ListTeamsReply];
+  "Teams.Remove": [RemoveTeamRequest, PutReply];
   "Tenants.List": [ListTenantsRequest, ListTenantsReply];
   "Tenants.Put": [PutTenantRequest, PutTenantReply];
   "Tenants.Remove": [RemoveTenantRequest, RemoveTenantReply];

@@ -8,9 +8,13 @@ use crate::{
     run::{self, Failure},
 };
 
-/// They check the OpenAPI description, send requests that are made from it, and verify webhooks.
-const PYTHON: &[&str] =
-    &["openapi-spec-validator==0.9.0", "schemathesis==4.32.5", "standardwebhooks==1.4.2"];
+/// They take mail, check the OpenAPI description, send requests that are made from it, and verify webhooks.
+const PYTHON: &[&str] = &[
+    "aiosmtpd==1.4.6",
+    "openapi-spec-validator==0.9.0",
+    "schemathesis==4.32.5",
+    "standardwebhooks==1.4.2",
+];
 /// Newer versions of the first two need a newer Node.js than Debian 12 has.
 const NODE: &[&str] = &[
     // An identity provider.

@@ -17,6 +17,7 @@ use crate::{
         BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_HEAD_BYTES_MAX, COMMAND_BYTES_MAX,
         CONFIGURATION_BYTES_MAX, ENVELOPE_BYTES_MAX, GROUP_BYTES_MAX, IDEMPOTENCY_KEY_LEN_MAX,
     },
+    saved_reports::SavedReportCommand,
     seal::Sealed,
 };
 
@@ -292,6 +293,17 @@ impl Command {
                     spec.from = None;
                 }
                 encode(&Self::Access(access))
+            }
+            Self::SavedReport(command) => {
+                let mut command = command.clone();
+                match &mut *command {
+                    SavedReportCommand::SetMailServer(server) => {
+                        server.iter_mut().flat_map(|server| &mut server.password).for_each(blank);
+                    }
+                    SavedReportCommand::Put { now, .. } => *now = <_>::default(),
+                    SavedReportCommand::Remove { .. } | SavedReportCommand::NoteSending { .. } => {}
+                }
+                encode(&Self::SavedReport(command))
             }
             Self::PutCredential { .. } | Self::PutTrunkPassword { .. } | Self::Phone(_) => {
                 let mut command = self.clone();

@@ -20,6 +20,7 @@ pub use crate::batch::{
 pub use crate::rejection::Rejection;
 use crate::{
     access::{AccessCommand, Attributed},
+    alerts::AlertCommand,
     alone::MergeCommand,
     calls::{
         binding::PhoneTarget,
@@ -40,6 +41,7 @@ use crate::{
     outgoing::OutgoingCommand,
     prompt::PromptCommand,
     recording::{RecordingCommand, monitoring::SupervisorRequest},
+    saved_reports::SavedReportCommand,
     schedule::ScheduleCommand,
     seal::Sealed,
     visits::VisitReport,
@@ -182,6 +184,10 @@ pub enum Command {
     Merge(Box<MergeCommand>),
     /// A leg's session has these streams beside its audio.
     LegStreams(LegFact<crate::calls::streams::RefusedStreams>),
+    /// Alert rules, and what the leader has found by them.
+    Alert(Box<AlertCommand>),
+    /// Saved reports, and the server that mails them.
+    SavedReport(Box<SavedReportCommand>),
 }
 
 impl Command {
@@ -216,6 +222,18 @@ impl From<RecordingCommand> for Command {
 impl From<OutgoingCommand> for Command {
     fn from(command: OutgoingCommand) -> Self {
         Self::Outgoing(Box::new(command))
+    }
+}
+
+impl From<AlertCommand> for Command {
+    fn from(command: AlertCommand) -> Self {
+        Self::Alert(Box::new(command))
+    }
+}
+
+impl From<SavedReportCommand> for Command {
+    fn from(command: SavedReportCommand) -> Self {
+        Self::SavedReport(Box::new(command))
     }
 }
 

@@ -9,6 +9,7 @@
 //! `apply/` has the steps that concern several rooms, and [`view`] tells the owner of a leg what to do.
 
 pub mod access;
+pub mod alerts;
 pub mod alone;
 pub mod audit;
 mod batch;
@@ -31,6 +32,7 @@ pub mod outgoing;
 pub mod prompt;
 pub mod recording;
 pub mod refounding;
+pub mod saved_reports;
 pub mod schedule;
 pub mod seal;
 pub mod secrets;

@@ -263,6 +263,27 @@ pub const ERASURES_MAX: usize = 1_000;
 /// Schedules of rebalance plans.
 /// At the limit: refused.
 pub const SCHEDULES_MAX: usize = 100;
+/// Teams, and queues, to which one grant is limited.
+/// At the limit: refused.
+pub const PURVIEW_NAMES_MAX: usize = 100;
+/// Alert rules of all tenants.
+/// At the limit: refused.
+pub const ALERT_RULES_MAX: usize = 10_000;
+/// Alert rules of one tenant.
+/// At the limit: refused.
+pub const ALERT_RULES_PER_TENANT_MAX: usize = 2_000;
+/// Queues or agents for which one rule fires at once.
+/// At the limit: the next worst fires when an alert ends.
+pub const ALERTS_PER_RULE_MAX: usize = 100;
+/// Alerts of one tenant that fire at once.
+/// At the limit: the next fires when an alert ends.
+pub const ALERTS_PER_TENANT_MAX: usize = 5_000;
+/// Saved reports of all tenants.
+/// At the limit: refused.
+pub const SAVED_REPORTS_MAX: usize = 10_000;
+/// Saved reports of one tenant.
+/// At the limit: refused.
+pub const SAVED_REPORTS_PER_TENANT_MAX: usize = 1_000;
 /// Settings of the cluster's clock that are remembered, to date the contacts from before them.
 pub const FORMER_CLOCKS_MAX: usize = 256;
 

@@ -27,6 +27,7 @@ use crate::{
         AllowedHost, FormerTenant, Hire, Provider, Token, User, VersionAuthors, WebAddress,
         Webhook, WebhookHeader, WrongCodes,
     },
+    alerts::{Alert, AlertRule},
     alone::{
         AwayAgent, Contest, ContestOrigin, EarlierBinding, FormerStandby, HourBefore, Standby,
         Stint,
@@ -46,8 +47,13 @@ use crate::{
     declared::machine_tables,
     drills::{Drill, DrillSchedule, EncryptedTestCalls, StepReport, TestCalls},
     feed::{Draft, FeedHead},
-    figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls},
-    history::{EndedContact, clock::FormerClock, erasure::Erasure, record::Passage},
+    figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls, teams::TeamInterval},
+    history::{
+        EndedContact,
+        clock::FormerClock,
+        erasure::Erasure,
+        record::{Passage, PassedTeams},
+    },
     ids::{Epoch, GroupId, LegId, NodeId},
     index::Index,
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
@@ -66,6 +72,7 @@ use crate::{
         monitoring::{CallMonitoring, Supervisor},
         storage::{Storage, UnsentErasure},
     },
+    saved_reports::{MailServer, SavedReport},
     schedule::Schedule,
     visits::{Announcement, RecordedPart, StoredMessage, Visit, VisitInterval},
 };
@@ -235,6 +242,12 @@ machine_tables! {
             encrypted_test_calls: EncryptedTestCalls { alone: Read, erasure: NoCaller, index: Plain, call: None },
             storages: Storage { alone: Read, erasure: NoCaller, index: Plain, call: None },
             unsent_erasures: UnsentErasure { alone: LeftOut, erasure: Passing, index: Plain, call: None },
+            team_intervals: TeamInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
+            passed_teams: PassedTeams { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Removed, Untold) },
+            alert_rules: AlertRule { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            alerts: Alert { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            saved_reports: SavedReport { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            mail_server: MailServer { alone: Read, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -492,6 +505,7 @@ impl Machine {
         }
         self.keep_records(events.get(event_count..).unwrap_or_default());
         self.follow_identities();
+        self.follow_teams();
         self.withhold_figures();
     }
 

@@ -265,6 +265,20 @@ pub enum Rejection {
     LoadMustRun,
     #[error("the list {0} has no register; `tandem callers list` shows those that have one")]
     RegisterMustExist(Name),
+    #[error("there is no alert rule {0}; `tandem alert rules` shows the rules")]
+    AlertRuleMustExist(Name),
+    #[error("there is no saved report {0}; `tandem report list` shows them")]
+    SavedReportMustExist(Name),
+    #[error("{holder} is limited to team {team}; change or remove that first")]
+    TeamMustNotBeInGrant { team: Name, holder: String },
+}
+
+/// Refuses one more of something that has reached its limit.
+pub(crate) fn room(what: &str, used: usize, limit: usize) -> Result<(), Rejection> {
+    if used < limit {
+        return Ok(());
+    }
+    Err(Rejection::LimitReached { what: what.into(), limit: limit as u64 })
 }
 
 fn explain_malformed(stored: &str) -> String {

@@ -19,6 +19,7 @@ use crate::{
     ids::TenantId,
     machine::Machine,
     recording::storage::{Storage, StorageSettings},
+    saved_reports::MailServer,
     seal::Sealed,
 };
 
@@ -74,6 +75,7 @@ one_secret!(Pin, sealed, |row, machine| {
 });
 one_secret!(TrunkPassword, sealed, |row, _| password_context(&row.trunk));
 one_secret!(Provider, client_secret, |_, _| SecretKind::Provider.context(TenantId::CLUSTER, ""));
+one_secret!(MailServer, password, |_, _| MailServer::password_context());
 one_secret!(AllowedHost, token, |row, _| SecretKind::HostToken.context(row.tenant, &row.host));
 
 impl Secretive for User {
@@ -167,6 +169,7 @@ impl Machine {
             listed(self.webhooks(), self),
             listed(self.webhook_headers(), self),
             listed(self.storages(), self),
+            listed(&self.mail_server, self),
         ]
         .concat()
     }
@@ -179,6 +182,7 @@ impl Machine {
         self.reseal_phones_and_trunks(&new);
         self.reseal_access(&new);
         self.reseal_storages(&new);
+        replace(&mut self.mail_server, &new);
         Ok(Reply::Done)
     }
 }

@@ -13,12 +13,13 @@ use tandem_routing::{
         HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LOOPS_SINCE, MESSAGES_SINCE,
         NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE,
         RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE,
-        SUCCESSION_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
 use crate::{
-    access::AccessCommand,
+    access::{AccessCommand, Grant, Role},
+    alerts::AlertCommand,
     alone::MergeCommand,
     calls::{
         conversation::{AgentRequest, RequestId, ReturnNews, Target},
@@ -37,6 +38,7 @@ use crate::{
         monitoring::{Mode, SupervisorRequest},
         storage::StorageCommand,
     },
+    saved_reports::SavedReportCommand,
     schedule::ScheduleCommand,
     visits::VisitEvent,
 };
@@ -155,17 +157,20 @@ impl Command {
             Self::Announce { .. } => FLOWS_SINCE,
             Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
             Self::Attributed(attributed) => attributed.command.since().max(ACCESS_SINCE),
-            Self::Access(command) => match **command {
-                AccessCommand::PutUser { .. }
-                | AccessCommand::RemoveUser(_)
+            Self::Access(command) => match &**command {
+                AccessCommand::PutUser { grant, .. } => grant.since(),
+                AccessCommand::PutToken(token) => token.grant.since(),
+                AccessCommand::SetProvider(provider) => {
+                    let rules = provider.iter().flat_map(|provider| &provider.rules);
+                    rules.map(|rule| rule.grant.since()).fold(ACCESS_SINCE, u16::max)
+                }
+                AccessCommand::RemoveUser(_)
                 | AccessCommand::SetPassword { .. }
                 | AccessCommand::SetSecondFactor { .. }
                 | AccessCommand::SignIn { .. }
-                | AccessCommand::PutToken(_)
                 | AccessCommand::RevokeToken { .. }
                 | AccessCommand::SignOut(_)
                 | AccessCommand::EndSessions(_)
-                | AccessCommand::SetProvider(_)
                 | AccessCommand::PutHost(_)
                 | AccessCommand::RemoveHost { .. }
                 | AccessCommand::PutWebhook(_)
@@ -192,6 +197,17 @@ impl Command {
                 | ScheduleCommand::Remove(_)
                 | ScheduleCommand::Turn { .. }
                 | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
+            },
+            Self::Alert(command) => match **command {
+                AlertCommand::PutRule(_)
+                | AlertCommand::RemoveRule { .. }
+                | AlertCommand::Judge(_) => TEAMS_SINCE,
+            },
+            Self::SavedReport(command) => match **command {
+                SavedReportCommand::Put { .. }
+                | SavedReportCommand::Remove { .. }
+                | SavedReportCommand::NoteSending { .. }
+                | SavedReportCommand::SetMailServer(_) => TEAMS_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {
@@ -292,6 +308,18 @@ fn since_of_headers(headers: &[PassedHeader]) -> u16 {
         PassedName::MaxForwards => LOOPS_SINCE,
     };
     headers.iter().map(since).fold(TRUNKS_SINCE, u16::max)
+}
+
+impl Grant {
+    fn since(&self) -> u16 {
+        match self.role {
+            _ if self.purview.is_some() => TEAMS_SINCE,
+            Role::Admin | Role::Engineer | Role::Supervisor | Role::Agent | Role::Viewer => {
+                ACCESS_SINCE
+            }
+            Role::Wallboard => TEAMS_SINCE,
+        }
+    }
 }
 
 impl Transport {

@@ -14,6 +14,10 @@ pub const DISPLAY_NAME_LEN_MAX: usize = 200;
 pub const SETTING_VALUES_MAX: usize = 2_000;
 /// Call flows of all tenants. At the limit: a new one is refused.
 pub const FLOWS_MAX: usize = 2_000;
+/// Teams of one tenant. At the limit: a new one is refused.
+pub const TEAMS_PER_TENANT_MAX: usize = 2_000;
+/// Teams above a team. At the limit: refused.
+pub const TEAM_DEPTH_MAX: usize = 16;
 /// Characters of the address that a flow asks.
 pub const URL_LEN_MAX: usize = 500;
 

@@ -28,7 +28,10 @@ pub trait RowMap<K, V>: Debug + Clone + Default {
     where
         V: 'a;
     /// Those with this key or a later one, in their order.
-    fn values_from<'a>(&'a self, start: &K) -> impl DoubleEndedIterator<Item = &'a V>
+    fn values_from<'a>(
+        &'a self,
+        start: &K,
+    ) -> impl DoubleEndedIterator<Item = &'a V> + use<'a, Self, K, V>
     where
         V: 'a;
 }
@@ -65,7 +68,10 @@ impl<K: Ord + Clone + Debug, V: Clone + Debug> RowMap<K, V> for Ordered<K, V> {
     {
         self.0.values()
     }
-    fn values_from<'a>(&'a self, start: &K) -> impl DoubleEndedIterator<Item = &'a V>
+    fn values_from<'a>(
+        &'a self,
+        start: &K,
+    ) -> impl DoubleEndedIterator<Item = &'a V> + use<'a, K, V>
     where
         V: 'a,
     {
@@ -208,7 +214,10 @@ impl<K: Serial, V: Clone + Debug> RowMap<K, V> for Numbered<K, V> {
         pages.flat_map(|page| page.slots.iter().flatten())
     }
 
-    fn values_from<'a>(&'a self, start: &K) -> impl DoubleEndedIterator<Item = &'a V>
+    fn values_from<'a>(
+        &'a self,
+        start: &K,
+    ) -> impl DoubleEndedIterator<Item = &'a V> + use<'a, K, V>
     where
         V: 'a,
     {

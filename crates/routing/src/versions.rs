@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 23 } else { 22 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 24 } else { 23 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -148,3 +148,5 @@ pub const MOVED_CALLS_SINCE: u16 = 21;
 pub const SHORT_RETIREMENT_SINCE: u16 = 22;
 /// Recordings and backups go to a storage, and recordings can be compact.
 pub const STORAGE_SINCE: u16 = 22;
+/// Teams, in figures and records too; grants that are limited to teams and queues; alerts; saved reports.
+pub const TEAMS_SINCE: u16 = 23;

@@ -37,6 +37,9 @@ enum Command {
         /// Show only this agent.
         #[arg(default_value = "", hide_default_value = true)]
         name: String,
+        /// Show only the agents of this team, and of those below it.
+        #[arg(long, conflicts_with = "name")]
+        team: Option<String>,
         #[command(flatten)]
         reading: Reading,
     },
@@ -182,8 +185,10 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let session = Session::new(&arguments.connection)?;
     block_on(async {
         match arguments.command {
-            Command::List { name, reading } => {
-                let whole = list(&session, name, reading.consistency).await?;
+            Command::List { name, team, reading } => {
+                let only =
+                    ListAgentsRequest { name, team: team.unwrap_or_default(), ..<_>::default() };
+                let whole = list(&session, only, reading.consistency).await?;
                 output::print(form, &whole, table)
             }
             Command::Set { name, settings } => settings::set(&session, form, name, &settings).await,
@@ -257,15 +262,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 /// One agent, or all if the name is empty.
 pub(super) async fn list(
     session: &Session,
-    name: String,
+    only: ListAgentsRequest,
     consistency: Consistency,
 ) -> Result<ListAgentsReply, CliError> {
     let mut request = ListAgentsRequest {
         consistency: consistency.into(),
-        name,
         tenant: session.tenant(),
         page_size: PAGE,
-        ..ListAgentsRequest::default()
+        ..only
     };
     let mut whole = ListAgentsReply::default();
     loop {

@@ -4,9 +4,9 @@ use clap::{Args, builder::NonEmptyStringValueParser};
 use serde::Serialize;
 use tandem_node::{api::BATCH_MAX, rpc::agents_client::AgentsClient};
 use tandem_proto::api::v1::{
-    Agent, AgentStateReply, BatchReply, BatchResult, ExtendWrapUpRequest, LogInRequest,
-    LogOutRequest, ReleaseRequest, SetAgentStatesRequest, SetNotReadyRequest, SetReadyRequest,
-    preview_change_request::Change,
+    Agent, AgentStateReply, BatchReply, BatchResult, ExtendWrapUpRequest, ListAgentsRequest,
+    LogInRequest, LogOutRequest, ReleaseRequest, SetAgentStatesRequest, SetNotReadyRequest,
+    SetReadyRequest, preview_change_request::Change,
 };
 use tonic::{Code, Response, Status};
 
@@ -21,10 +21,10 @@ use super::{
 #[group(required = true, multiple = true)]
 pub(super) struct Who {
     /// Name of the agent.
-    #[arg(conflicts_with_all = ["all", "site", "queue", "if_reason"])]
+    #[arg(conflicts_with_all = ["all", "site", "queue", "team", "if_reason"])]
     name: Option<String>,
     /// In place of a name: all agents of the tenant.
-    #[arg(long, conflicts_with_all = ["site", "queue"])]
+    #[arg(long, conflicts_with_all = ["site", "queue", "team"])]
     all: bool,
     /// In place of a name: all agents of this site.
     #[arg(long)]
@@ -32,6 +32,9 @@ pub(super) struct Who {
     /// In place of a name: all agents of this queue.
     #[arg(long)]
     queue: Option<String>,
+    /// In place of a name: all agents of this team, and of those below it.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    team: Option<String>,
     /// In place of a name: the agents who are not ready for this reason, such as "rona".
     #[arg(long, value_name = "REASON", value_parser = NonEmptyStringValueParser::new())]
     if_reason: Option<String>,
@@ -70,13 +73,16 @@ impl Who {
         if let Some(name) = self.name {
             return change_one(session, form, name, wish).await;
         }
-        let all = agent::list(session, String::new(), Consistency::Linearizable).await?.agents;
+        let only =
+            ListAgentsRequest { team: self.team.clone().unwrap_or_default(), ..<_>::default() };
+        let all = agent::list(session, only, Consistency::Linearizable).await?.agents;
         let chosen: Vec<Agent> = all.into_iter().filter(|agent| self.has_place_of(agent)).collect();
         if chosen.is_empty() {
             let site = self.site.map(|site| format!(" at site {site:?}")).unwrap_or_default();
             let queue = self.queue.map(|queue| format!(" in queue {queue:?}")).unwrap_or_default();
+            let team = self.team.map(|team| format!(" in team {team:?}")).unwrap_or_default();
             return Err(CliError::Refused(format!(
-                "there is no agent{site}{queue}; `tandem agent list` shows where agents belong"
+                "there is no agent{site}{queue}{team}; `tandem agent list` shows where agents belong"
             )));
         }
         let is_meant = |agent: &Agent| match (&self.if_reason, wish) {

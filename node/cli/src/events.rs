@@ -392,8 +392,13 @@ pub(super) fn details(event: &Event) -> String {
         words.push(format!("{} at phone {}", call.kind, call.phone));
         words.extend((!call.address.is_empty()).then(|| format!("in {}", call.address)));
     }
-    let thing = if event.kind == "announcement" { "with prompt" } else { &event.thing };
-    for (what, text) in [("from", &event.caller), (thing, &event.name)] {
+    let thing = match event.kind.as_str() {
+        "announcement" => "with prompt",
+        "alert-fired" | "alert-ended" => "by rule",
+        _ => &event.thing,
+    };
+    words.extend((event.kind == "alert-fired").then(|| format!("at {}", event.amount)));
+    for (what, text) in [("from", &event.caller), ("of team", &event.team), (thing, &event.name)] {
         words.extend((!text.is_empty()).then(|| format!("{what} {text}")));
     }
     for (what, queues) in [("serves", &event.queues), ("leaves", &event.left_queues)] {

@@ -17,21 +17,43 @@ pub(super) struct Options {
     /// Personal data that they may get; may be repeated. No role includes it.
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(Right::ALL.map(Right::word)))]
     right: Vec<String>,
+    /// Limit a supervisor, a viewer or a wallboard to this team and those below it; may be repeated.
+    #[arg(long, value_delimiter = ',')]
+    team: Vec<String>,
+    /// Limit them to this queue; may be repeated.
+    #[arg(long, value_delimiter = ',')]
+    queue: Vec<String>,
 }
 
 impl Options {
     pub(super) fn grant(self) -> Option<Grant> {
-        Some(Grant { role: self.role, agent: self.agent.unwrap_or_default(), rights: self.right })
+        Some(Grant {
+            role: self.role,
+            agent: self.agent.unwrap_or_default(),
+            rights: self.right,
+            teams: self.team,
+            queues: self.queue,
+        })
     }
 }
 
 /// The cells for role, tenant and rights.
 pub(super) fn cells(tenant: &str, grant: Option<&Grant>) -> [String; 3] {
-    let Grant { role, agent, rights } = grant.cloned().unwrap_or_default();
-    let tenant = match (tenant, role == Role::Agent.word()) {
+    let Grant { role, agent, rights, teams, queues } = grant.cloned().unwrap_or_default();
+    let purview =
+        [("teams", teams), ("queues", queues)].into_iter().filter(|(_, names)| !names.is_empty());
+    let purview: String =
+        purview.map(|(what, names)| format!(" {what}={}", names.join(","))).collect();
+    let has_tenant = !purview.is_empty()
+        || [Role::Agent, Role::Wallboard].map(Role::word).contains(&role.as_str());
+    let tenant = match (tenant, has_tenant) {
         ("", true) => "(default)",
         ("", false) => "(all)",
         (tenant, _) => tenant,
     };
-    [format!("{role} {agent}").trim_end().to_owned(), tenant.to_owned(), or_dash(&rights.join(","))]
+    [
+        format!("{role} {agent}").trim_end().to_owned() + &purview,
+        tenant.to_owned(),
+        or_dash(&rights.join(",")),
+    ]
 }

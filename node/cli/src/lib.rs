@@ -7,6 +7,7 @@
 mod agent;
 mod agent_sheet;
 mod agent_states;
+mod alert;
 mod alone;
 mod announcement;
 mod audit;
@@ -36,6 +37,7 @@ mod grant;
 mod host;
 mod joining;
 mod login;
+mod mail;
 mod members;
 mod offline;
 mod options;
@@ -54,6 +56,7 @@ mod records;
 mod register_files;
 mod registers;
 mod retire;
+mod saved_report;
 mod settings;
 mod sign_on;
 mod site;
@@ -62,6 +65,7 @@ mod stats;
 mod stats_cells;
 mod storage;
 mod supervise;
+mod team;
 mod tenant;
 mod tls;
 mod token;
@@ -134,6 +138,8 @@ enum Command {
     Tenant(tenant::Arguments),
     /// Manage agents and their states.
     Agent(agent::Arguments),
+    /// Manage teams of agents.
+    Team(team::Arguments),
     /// Manage shared phones and who sits at them.
     Phone(phone::Arguments),
     /// Manage SIP trunks to carriers.
@@ -183,6 +189,12 @@ enum Command {
         after_help = "Examples:\n  tandem events\n  tandem events --queue sales --output json\n  tandem events --from 48211 --format queue_log >> queue_log\n  tandem events --until-now --format json > events.jsonl"
     )]
     Events(events::Arguments),
+    /// Show the alerts that fire, and manage their rules.
+    Alert(alert::Arguments),
+    /// Manage saved reports, which are sent by mail or to a webhook.
+    Report(saved_report::Arguments),
+    /// Set the server that mails saved reports.
+    Mail(mail::Arguments),
     /// Manage webhooks, which are sent the events.
     Webhook(webhook::Arguments),
     /// Manage the hosts that a tenant's ask steps and webhooks may reach.
@@ -350,6 +362,10 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Config(arguments) => config::run(arguments),
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
+        Command::Team(arguments) => team::run(arguments),
+        Command::Alert(arguments) => alert::run(arguments),
+        Command::Report(arguments) => saved_report::run(arguments),
+        Command::Mail(arguments) => mail::run(arguments),
         Command::Webhook(arguments) => webhook::run(arguments),
         Command::Host(arguments) => host::run(arguments),
         Command::User(arguments) => user::run(arguments),

@@ -77,7 +77,7 @@ impl Holders {
         let consistency = Consistency::Linearizable;
         match self {
             Self::Agents => {
-                let rows = agent::list(session, String::new(), consistency).await?.agents;
+                let rows = agent::list(session, <_>::default(), consistency).await?.agents;
                 let holders = rows.into_iter().map(|row| Holder {
                     name: row.name,
                     site: row.site,

@@ -84,6 +84,9 @@ pub(super) struct Search {
     /// Only contacts that this agent had.
     #[arg(long)]
     agent: Option<String>,
+    /// Only contacts that an agent had while they were in this team, or in one below it.
+    #[arg(long)]
+    team: Option<String>,
     /// Only contacts with this outcome code, or with this end, as abandoned.
     #[arg(long, value_name = "CODE")]
     outcome: Option<String>,
@@ -230,6 +233,7 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
     let numbers =
         if asked.show_numbers { api::CallerNumbers::Shown } else { api::CallerNumbers::Hidden };
     let mut request = api::SearchContactsRequest {
+        team: asked.team.unwrap_or_default(),
         consistency: asked.reading.consistency.into(),
         tenant: session.tenant(),
         all_tenants: asked.all_tenants,

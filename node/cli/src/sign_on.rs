@@ -47,7 +47,8 @@ enum Command {
         /// Claim whose values the rules look at. A dot leads into a nested claim.
         #[arg(long, value_name = "CLAIM", default_value = "groups")]
         role_claim: String,
-        /// Give a role to people whose claim has this value; may be repeated. The first rule that applies counts.
+        /// Give a role to people whose claim has this value; may be repeated. The first rule that applies counts. Behind the
+        /// rights, /team:NAME and /queue:NAME limit it, as in supervisor+recordings/team:north=north-leads.
         #[arg(long, value_name = "ROLE[@TENANT][+RIGHT]=VALUE", required = true, value_parser = rule)]
         rule: Vec<api::RoleRule>,
     },
@@ -72,7 +73,18 @@ fn rule(text: &str) -> Result<api::RoleRule, String> {
     };
     let (mut given, value) =
         text.split_once('=').filter(|(_, value)| !value.is_empty()).ok_or_else(wrong)?;
-    let mut rights = Vec::new();
+    let (mut rights, mut teams, mut queues) = (Vec::new(), Vec::new(), Vec::new());
+    while let Some((rest, limit)) = given.rsplit_once('/') {
+        match limit.split_once(':') {
+            Some(("team", name)) => teams.insert(0, name.to_owned()),
+            Some(("queue", name)) => queues.insert(0, name.to_owned()),
+            _ => return Err(
+                "write a limit behind the rights, as supervisor+recordings/team:north=north-leads"
+                    .to_owned(),
+            ),
+        }
+        given = rest;
+    }
     while let Some((rest, right)) =
         given.rsplit_once('+').filter(|(_, right)| Right::ALL.map(Right::word).contains(right))
     {
@@ -83,7 +95,8 @@ fn rule(text: &str) -> Result<api::RoleRule, String> {
     if !Role::ALL.map(Role::word).contains(&role) {
         return Err(wrong());
     }
-    let grant = Some(api::Grant { role: role.to_owned(), agent: String::new(), rights });
+    let grant =
+        Some(api::Grant { role: role.to_owned(), agent: String::new(), rights, teams, queues });
     Ok(api::RoleRule { value: value.to_owned(), tenant: tenant.to_owned(), grant })
 }
 

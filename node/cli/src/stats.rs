@@ -44,6 +44,12 @@ pub(super) struct Arguments {
     /// Show all agents, and no queues or sites.
     #[arg(long, conflicts_with_all = ["queue", "agent"])]
     agents: bool,
+    /// Show one row for each team, with what its agents did while they were in it.
+    #[arg(long, conflicts_with_all = ["subject", "queue", "agent", "agents", "sites", "numbers", "number", "tenants", "outgoing"])]
+    teams: bool,
+    /// Show only the queues that this team serves, or what agents did while they were in it or in a team below it.
+    #[arg(long, conflicts_with_all = ["subject", "sites", "numbers", "number", "tenants"])]
+    team: Option<String>,
     /// Show only sites, with what their agents did and the calls that they answered with 503.
     #[arg(long, conflicts_with_all = ["queue", "agent", "agents"])]
     sites: bool,
@@ -160,7 +166,7 @@ pub(super) fn to(text: &str) -> Result<Timestamp, String> {
 pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let form = arguments.connection.output;
     let session = Session::new(&arguments.connection)?;
-    let of_agents = arguments.agents || !arguments.agent.is_empty();
+    let of_agents = arguments.agents || arguments.teams || !arguments.agent.is_empty();
     if arguments.from.zip(arguments.to).is_some_and(|(from, to)| from >= to) {
         return Err(CliError::Refused(
             "--to is not after --from: there is nothing between".to_owned(),
@@ -229,7 +235,20 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         let mut queue_columns = QUEUE_COLUMNS;
         queue_columns[1] = called;
         match (arguments.csv, of_agents, arguments.sites) {
-            (false, true, _) => output::print(form, reply, |reply| agents(reply, arguments.by)),
+            (false, ..) if arguments.teams => {
+                output::print(form, reply, |reply| agents(&as_teams(reply), "team", arguments.by))
+            }
+            (true, ..) if arguments.teams => {
+                let mut head = AGENT_COLUMNS;
+                head[1] = "team";
+                csv(
+                    head,
+                    as_teams(reply).agents.iter().map(|row| (row.start_utc_ms, agent_cells(row))),
+                )
+            }
+            (false, true, _) => {
+                output::print(form, reply, |reply| agents(reply, "agent", arguments.by))
+            }
             (false, ..) => output::print(form, reply, |reply| text(reply, called, arguments.by)),
             (_, true, _) => csv(
                 AGENT_COLUMNS,
@@ -245,11 +264,17 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         }
     };
     let subject = match (of_agents, arguments.sites) {
+        _ if arguments.teams => "team",
         (true, _) => "agent",
         (_, true) => "site",
         _ => called,
     };
-    if called != "queue" || arguments.by.is_some() || arguments.together {
+    if called != "queue"
+        || arguments.by.is_some()
+        || arguments.together
+        || arguments.teams
+        || arguments.team.is_some()
+    {
         return print(&block_on(report(&session, &arguments, subject))?);
     }
     if is_long_ago {
@@ -286,7 +311,13 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         };
         let mut reply = IntervalsReply::default();
         loop {
-            let page = session.look(&request, StatisticsClient::intervals).await?;
+            let page = match session.look(&request, StatisticsClient::intervals).await {
+                // A credential that is limited to teams or queues gets its figures only as a report.
+                Err(CliError::Security(_)) => {
+                    return print(&report(&session, &arguments, subject).await?);
+                }
+                page => page?,
+            };
             (reply.as_of, reply.interval_ms) = (reply.as_of.or(page.as_of), page.interval_ms);
             reply.queues.extend(page.queues);
             reply.sites.extend(page.sites);
@@ -301,6 +332,16 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         }
         print(&reply)
     })
+}
+
+/// A report of teams, with their names in the place of the agents'.
+fn as_teams(reply: &IntervalsReply) -> IntervalsReply {
+    let mut reply = reply.clone();
+    // Rows that are added together already have a name.
+    for row in reply.agents.iter_mut().filter(|row| row.agent.is_empty()) {
+        row.agent = if row.team.is_empty() { "(no team)".to_owned() } else { row.team.clone() };
+    }
+    reply
 }
 
 /// Prints figures for a spreadsheet, each row with its beginning in UTC behind its own cells.
@@ -366,6 +407,7 @@ async fn report(
         .clone()
         .unwrap_or_else(|| format!("{}{}", arguments.queue, arguments.agent));
     let mut request = ReportRequest {
+        team: arguments.team.clone().unwrap_or_default(),
         consistency: arguments.reading.consistency.into(),
         tenant: if arguments.tenants { session.named_tenant() } else { session.tenant() },
         subject: subject.to_owned(),
@@ -543,7 +585,7 @@ pub(super) fn or_removed(name: &str) -> String {
     if name.is_empty() { "(removed)".to_owned() } else { name.to_owned() }
 }
 
-fn agents(reply: &IntervalsReply, by: Option<By>) -> String {
+fn agents(reply: &IntervalsReply, called: &str, by: Option<By>) -> String {
     let began = Began::of(reply, by);
     let rows = reply.agents.iter().map(|row| {
         [
@@ -563,7 +605,7 @@ fn agents(reply: &IntervalsReply, by: Option<By>) -> String {
     });
     let head = [
         "began",
-        "agent",
+        called,
         "site",
         "offers",
         "answered",

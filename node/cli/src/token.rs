@@ -25,7 +25,7 @@ pub(super) struct Arguments {
 enum Command {
     /// Create a token for a program, and print it. It cannot be shown again.
     #[command(
-        after_help = "Examples:\n  tandem token create wallboard --role viewer > wallboard.token\n  tandem token create crm --role supervisor --tenant acme --days 90"
+        after_help = "Examples:\n  tandem token create hall --role wallboard --queue sales --days 3650 > hall.token\n  tandem token create crm --role supervisor --tenant acme --days 90"
     )]
     Create {
         /// Name of the token, under which the audit shows what it does.
@@ -43,7 +43,7 @@ enum Command {
         reading: Reading,
     },
     /// Revoke a token. Its streams of events end too.
-    #[command(after_help = "Example:\n  tandem token revoke wallboard")]
+    #[command(after_help = "Example:\n  tandem token revoke hall")]
     Revoke {
         /// Name of the token.
         name: String,

@@ -160,7 +160,8 @@ pub(crate) fn is_comment(line: &str) -> bool {
 }
 
 /// True when a spreadsheet would carry a cell out, or would once an apostrophe is taken off.
-pub(crate) fn is_formula(cell: &str) -> bool {
+#[must_use]
+pub fn is_formula(cell: &str) -> bool {
     cell.trim_start_matches('\'').starts_with(['=', '+', '-', '@', '\t', '\r'])
 }
 

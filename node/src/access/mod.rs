@@ -10,7 +10,7 @@ pub(crate) mod rules;
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use tandem_cluster::{
-    access::{Author, Grant, Proof, Right, Role, Token, TokenDigest},
+    access::{Author, Grant, Proof, Purview, Right, Role, Token, TokenDigest},
     ids::TenantId,
 };
 use tandem_routing::time::UtcMillis;
@@ -58,7 +58,13 @@ impl Caller {
     /// The operator's certificate may do everything: it is the way in when all else fails.
     pub(crate) fn operator(name: &str) -> Self {
         let tenant = TenantId::CLUSTER;
-        let grant = Grant { role: Role::Admin, tenant, agent: None, rights: Right::ALL.into() };
+        let grant = Grant {
+            role: Role::Admin,
+            tenant,
+            agent: None,
+            rights: Right::ALL.into(),
+            purview: None,
+        };
         let author = Author { tenant, proof: Proof::Certificate, name: name.to_owned() };
         Self { author, grant: Some(grant), token: None }
     }
@@ -76,8 +82,15 @@ impl Caller {
         self.grant.as_ref().is_some_and(|grant| grant.rights.contains(&right))
     }
 
-    /// The only tenant that they reach. An agent is always somebody's: without a tenant, the default one's.
+    pub(crate) fn purview(&self) -> Option<&Purview> {
+        self.grant.as_ref()?.purview.as_ref()
+    }
+
+    /// The only tenant that they reach. An agent, a wallboard and a purview are always somebody's: without a tenant, the
+    /// default one's.
     pub(crate) fn limit(&self) -> Option<TenantId> {
-        self.author.limit().or((self.role() == Some(Role::Agent)).then_some(TenantId::DEFAULT))
+        let has_tenant =
+            matches!(self.role(), Some(Role::Agent | Role::Wallboard)) || self.purview().is_some();
+        self.author.limit().or(has_tenant.then_some(TenantId::DEFAULT))
     }
 }

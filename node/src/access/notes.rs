@@ -44,17 +44,19 @@ pub(crate) enum Refused {
     WrongSignIn,
     NoRole,
     OtherTenant,
+    OtherTeam,
     NoRight,
     TooOften,
 }
 
 impl Refused {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::NoCredential,
         Self::UnknownToken,
         Self::WrongSignIn,
         Self::NoRole,
         Self::OtherTenant,
+        Self::OtherTeam,
         Self::NoRight,
         Self::TooOften,
     ];
@@ -66,6 +68,7 @@ impl Refused {
             Self::WrongSignIn => "wrong-sign-in",
             Self::NoRole => "no-role",
             Self::OtherTenant => "other-tenant",
+            Self::OtherTeam => "other-team",
             Self::NoRight => "no-right",
             Self::TooOften => "too-often",
         }
@@ -74,7 +77,9 @@ impl Refused {
     pub(crate) const fn code(self) -> Code {
         match self {
             Self::NoCredential | Self::UnknownToken | Self::WrongSignIn => Code::Unauthenticated,
-            Self::NoRole | Self::OtherTenant | Self::NoRight => Code::PermissionDenied,
+            Self::NoRole | Self::OtherTenant | Self::OtherTeam | Self::NoRight => {
+                Code::PermissionDenied
+            }
             Self::TooOften => Code::ResourceExhausted,
         }
     }

@@ -55,6 +55,7 @@ impl Rule {
             Role::Supervisor => self.lists(Who::Supervisor) || self.lists(Who::Viewer),
             Role::Agent => self.lists(Who::Agent),
             Role::Viewer => self.lists(Who::Viewer),
+            Role::Wallboard => self.lists(Who::Wallboard),
         }
     }
 
@@ -101,6 +102,16 @@ mod tests {
                     "{path} has no tenant"
                 );
                 assert!(!rule.is_open() || scope == Scope::Self_, "{path} is open to anybody");
+                if let Some(purview) = &access.purview {
+                    let named = [&purview.agents, &purview.contacts, &purview.queues];
+                    let missing =
+                        named.into_iter().flatten().find(|name| rule.field(name).is_none());
+                    assert_eq!(
+                        (scope, missing),
+                        (Scope::Tenant, None),
+                        "{path} has a wrong purview"
+                    );
+                }
                 if rule.admits(Role::Agent) && scope != Scope::Self_ {
                     let field =
                         rule.field(&access.agent_field).or(rule.field(&access.contact_field));

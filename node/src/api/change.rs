@@ -184,6 +184,8 @@ fn code_of(rejection: &Rejection) -> Code {
         | Rejection::PromptMustExist { .. }
         | Rejection::ScheduleMustExist(_)
         | Rejection::PromiseMustExist(_)
+        | Rejection::AlertRuleMustExist(_)
+        | Rejection::SavedReportMustExist(_)
         | Rejection::LoadMustRun
         | Rejection::RegisterMustExist(_)
         | Rejection::NodeMustBeMember(_)
@@ -223,6 +225,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | Rejection::ConfigurationChangeRefused { .. }
         | Rejection::RowsMustBeConverted { .. }
         | Rejection::AnotherNodeMustServe
+        | Rejection::TeamMustNotBeInGrant { .. }
         | Rejection::PhoneMustHaveAgent
         | Rejection::TrunkMustHaveRoom(..)
         | Rejection::CallMustBeRecordable(..)
@@ -281,6 +284,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
         | Rule::TrunkMustExist(..)
         | Rule::PhoneMustExist(..)
         | Rule::FlowMustExist(..)
+        | Rule::TeamMustExist(..)
         | Rule::ListMustExist(..) => Code::NotFound,
         Rule::OutOfRange { .. }
         | Rule::BadRequirement(..)
@@ -327,6 +331,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
         | Rule::NameMustDiffer { .. }
         | Rule::UserMustBeFree(..)
         | Rule::AgentNumberMustBeFree { .. }
+        | Rule::TeamMustNotBePartOfItself(..)
         | Rule::MustNotBeNamed { .. } => Code::FailedPrecondition,
     }
 }

@@ -60,7 +60,7 @@ impl Desk for Api {
             .await?;
         }
         // A task of its own, because whoever reads the stream may be a thread that must not lock the state.
-        let (api, (sender, states)) = (self.clone(), mpsc::channel(1));
+        let (mut api, (sender, states)) = (self.clone(), mpsc::channel(1));
         tokio::spawn(async move {
             if let Err(status) = api.follow(&asked.tenant, &agent, &sender).await {
                 // A reader who has gone needs no reason.
@@ -84,7 +84,7 @@ impl Desk for Api {
         let list = |view: View<'_>, look: &Look| {
             let state = view.machine.queue();
             let seen = agents.each(look, state.agents(), |row| {
-                let is_there = row.tenant == view.tenant && row.login != LoginState::LoggedOut;
+                let is_there = view.sees_agent(row) && row.login != LoginState::LoggedOut;
                 if is_there && row.name.as_str() != asked.agent && search.finds_agent(view, row) {
                     let (name, free) = (row.name.to_string(), state.is_available(row));
                     let display_name = view.display_name(row).to_owned();
@@ -97,6 +97,7 @@ impl Desk for Api {
             }) && queues.each(look, state.queues(), |row| {
                 if row.tenant == view.tenant
                     && row.retiring.is_none()
+                    && view.sees_queue(row.name.as_str())
                     && (search.finds(row.name.as_str())
                         || display_name(view, Kind::Queue, &queue::DISPLAY_NAME, &row.name)
                             .is_some_and(|shown| search.finds(shown)))
@@ -152,7 +153,12 @@ impl Desk for Api {
         let look = |view: View<'_>| {
             let all = |kind, setting, names: &[String]| {
                 let shown = |text: &String| {
-                    let shown = display_name(view, kind, setting, &text.parse().ok()?)?;
+                    let name = text.parse().ok()?;
+                    let is_seen = match kind {
+                        Kind::Agent => view.agent_named(&name).is_some(),
+                        _ => view.sees_queue(text),
+                    };
+                    let shown = display_name(view, kind, setting, &name).filter(|_| is_seen)?;
                     Some((text.clone(), shown.to_owned()))
                 };
                 names.iter().filter_map(shown).collect()
@@ -171,16 +177,13 @@ fn display_name<'a>(view: View<'a>, kind: Kind, setting: &Setting, name: &Name) 
 }
 
 pub(super) fn find<'a>(view: View<'a>, agent: &Name) -> Result<&'a Agent, Status> {
-    view.machine
-        .queue()
-        .agent_named(view.tenant, agent)
-        .ok_or_else(|| refused(Rejection::AgentMustExist(agent.clone())))
+    view.agent_named(agent).ok_or_else(|| refused(Rejection::AgentMustExist(agent.clone())))
 }
 
 impl Api {
     /// Sends a desk its state until it has gone.
     async fn follow(
-        &self,
+        &mut self,
         tenant: &str,
         agent: &Name,
         sender: &mpsc::Sender<Result<api::DeskState, Status>>,
@@ -189,6 +192,10 @@ impl Api {
         let (mut known, mut sent, mut outcomes) = (None, Instant::now(), BTreeMap::new());
         loop {
             ticks.tick().await;
+            // The agent may have left the team of whoever watches.
+            if let Some(tenant) = self.caller.limit() {
+                self.see_anew(tenant).await?;
+            }
             let look = |view: View<'_>| {
                 // Seen from the beginning of time, no timer runs: what differs then has changed.
                 let timeless = Some(self.desk(View { now: ClusterTime(0), ..view }, agent)?);
@@ -232,11 +239,10 @@ impl Api {
             .contact_of(row)
             .into_iter()
             .chain(row.hand.iter().filter_map(|item| view.own_contact_id(item.contact)));
-        let queues = row
-            .queues
-            .iter()
-            .filter_map(|id| state.queues().get(id))
-            .filter(|queue| queue.tenant == view.tenant);
+        let queues =
+            row.queues.iter().filter_map(|id| state.queues().get(id)).filter(|queue| {
+                queue.tenant == view.tenant && view.sees_queue(queue.name.as_str())
+            });
         Ok(api::DeskState {
             agent: Some(view.agent(row)),
             wrap_up_left_ms: if let WorkState::WrapUp(until) = row.work {
@@ -265,7 +271,11 @@ impl Api {
             oversight.supervisors.clear();
         }
         if is_personal {
-            row.caller.expose().clone_into(&mut contact.caller);
+            let caller = row.caller.expose();
+            let visible = view.visible.filter(|_| contact.direction == "internal");
+            visible
+                .map_or(caller, |visible| visible.callee(caller))
+                .clone_into(&mut contact.caller);
         }
         let trail = view.machine.visits().get(&row.id).into_iter().flat_map(|visit| &visit.trail);
         let typed = trail.filter_map(|(_, mark)| match mark {

@@ -5,6 +5,7 @@
 //! the services of one subject. All of them use `read`, `change`, `paging` and `tenancy`.
 
 pub(crate) mod access;
+mod alerts;
 mod batch;
 mod center;
 mod change;
@@ -23,9 +24,11 @@ pub(crate) mod read;
 pub(crate) mod reason;
 mod recordings;
 mod report;
+mod saved_reports;
 pub mod settings;
 mod statistics;
 pub(crate) mod storages;
+mod teams;
 mod telephony;
 mod tenancy;
 #[cfg(test)]
@@ -46,7 +49,7 @@ use tandem_routing::name::Name;
 use tokio::sync::Semaphore;
 use tonic::Status;
 
-use self::gate::Gate;
+use self::{gate::Gate, teams::visible::Visible};
 use crate::{
     access::{
         Caller,
@@ -84,6 +87,8 @@ pub(crate) struct Api {
     source: IpAddr,
     /// How long the caller waits, if they have said so.
     patience: Option<Duration>,
+    /// `None`: all teams and queues.
+    visible: Option<Arc<Visible>>,
 }
 
 /// What all calls of a node share.

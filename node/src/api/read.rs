@@ -20,7 +20,10 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
-use crate::{api::contacts::records::direction, center_config::wire};
+use crate::{
+    api::{contacts::records::direction, teams::visible::Visible},
+    center_config::wire,
+};
 
 /// The state with the time at which it is looked at.
 #[derive(Debug, Clone, Copy)]
@@ -29,6 +32,8 @@ pub(crate) struct View<'a> {
     pub(super) now: ClusterTime,
     /// Whose things are shown; what is others' has no name here.
     pub(super) tenant: TenantId,
+    /// The tenant's teams and queues that are shown; `None`: all.
+    pub(super) visible: Option<&'a Visible>,
 }
 
 /// Contacts by what they are doing.
@@ -78,7 +83,7 @@ impl<'a> View<'a> {
 
     /// For what belongs to the cluster.
     pub(super) fn of_cluster(machine: &'a Machine, now: ClusterTime) -> Self {
-        Self { machine, now, tenant: TenantId::DEFAULT }
+        Self { machine, now, tenant: TenantId::DEFAULT, visible: None }
     }
 }
 
@@ -132,6 +137,12 @@ impl View<'_> {
         api::Agent {
             name: agent.name.to_string(),
             site: self.site_name(agent.site),
+            team: self
+                .machine
+                .queue()
+                .team_of(agent)
+                .map(|team| team.to_string())
+                .unwrap_or_default(),
             skills: skills
                 .map(|(skill, level)| (self.skill_name(*skill), u32::from(*level)))
                 .collect(),
@@ -182,7 +193,7 @@ impl View<'_> {
                 .iter()
                 .map(|(key, value)| (key.to_string(), value.to_string()))
                 .collect(),
-            tally: Some(api::Tally {
+            tally: self.sees_figures_of_agents().then(|| api::Tally {
                 contacts: u64::from(agent.tally.contacts),
                 talk_ms: agent.tally.talk.0,
                 wrap_up_ms: agent.tally.wrap_up.0,
@@ -268,7 +279,13 @@ impl View<'_> {
     pub(super) fn ended(&self, ended: &EndedContact) -> api::Contact {
         let contact = &ended.contact;
         let agent = match contact.state {
-            ContactState::Connected { agent, .. } => self.agent_name(agent),
+            ContactState::Connected { agent, .. } => {
+                let record = ended.record.as_ref().zip(self.visible);
+                let last = record.and_then(|(record, visible)| {
+                    visible.agents_of(&record.way, &record.teams).last()
+                });
+                last.map_or_else(|| self.agent_name(agent), str::to_owned)
+            }
             _ => String::new(),
         };
         let (waited, talked) = times(contact, ended.ended);

@@ -15,7 +15,7 @@ use tandem_routing::{
 };
 use tonic::{Code, Status};
 
-use super::{Api, change::refusal, name, read::View};
+use super::{Api, change::refusal, name, read::View, teams::visible::OF_ANOTHER_TEAM};
 use crate::phones;
 
 /// Who is shown instead of another tenant's agent.
@@ -118,6 +118,13 @@ impl Api {
         }
     }
 
+    /// The name by which a request would ask for a tenant.
+    pub(super) fn name_of_tenant(&self, tenant: TenantId) -> Result<String, Status> {
+        let name = self.core()?.view(|replica, _| replica.0.tenant_name(tenant));
+        name.map(|name| name.to_string())
+            .ok_or_else(|| Status::not_found("the tenant has been removed"))
+    }
+
     /// The tenant to which a user, a token or a webhook is limited; none is [`TenantId::CLUSTER`].
     pub(super) async fn tenant_or_cluster(&self, asked: &str) -> Result<TenantId, Status> {
         if asked.is_empty() { Ok(TenantId::CLUSTER) } else { self.tenant(asked).await }
@@ -139,7 +146,7 @@ impl Api {
         let now = self.core()?.clock.now();
         let look = |machine: &Machine| {
             let tenant = tenant_of(machine, tenant)?;
-            look(View { machine, now, tenant })
+            look(View { machine, now, tenant, visible: self.visible.as_deref() })
         };
         let (as_of, seen) = self.read(consistency, look).await?;
         Ok((as_of, seen?))
@@ -189,15 +196,18 @@ impl View<'_> {
         if contact.tenant == self.tenant { Ok(contact) } else { Err(no_contact(contact.id)) }
     }
 
-    /// A live contact's id, if it is this tenant's.
+    /// A live contact's id, if it is this tenant's and in sight.
     pub(super) fn own_contact_id(&self, id: ContactId) -> Option<ContactId> {
         let contact = self.machine.queue().contacts().get(&id)?;
-        (contact.tenant == self.tenant).then_some(id)
+        self.sees_contact(contact).then_some(id)
     }
 
-    /// An agent's name; another tenant's agent has none here.
+    /// An agent's name; another tenant's or another team's agent has none here.
     pub(super) fn agent_name(&self, agent: AgentId) -> String {
         match self.machine.queue().agents().get(&agent) {
+            Some(row) if row.tenant == self.tenant && self.hides_name_of(row) => {
+                OF_ANOTHER_TEAM.to_owned()
+            }
             Some(row) if row.tenant == self.tenant => row.name.to_string(),
             Some(_) => SOMEBODY.to_owned(),
             None => String::new(),

@@ -28,6 +28,7 @@ pub const STORE: Parts = &[
 /// What the console and the long history cost.
 pub const CONSOLE: Parts = &[
     ("live", "200 open consoles beside 10,000 agents, 1,000 queues and 100 contacts a second"),
+    ("alerts", "1,000 alert rules in the same center"),
     ("history", "the size of 400 days of figures, and the time and memory of reports"),
 ];
 

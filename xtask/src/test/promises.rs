@@ -28,6 +28,7 @@ const PROMISES: &[(&str, &str)] = &[
     ("[Moving load]", "history::plans_go_by_calendars"),
     ("**Administration**", "documents::files_are_planned_applied_and_taken_back"),
     ("[Users and roles]", "access::people::a_user_signs_in"),
+    ("[Teams]", "access::teams::teams_are_apart"),
     ("[Statistics]", "figures::an_administrator_reads_the_truth"),
     ("[Prometheus metrics with alerts]", "telemetry::metrics::metrics_say_what_happened"),
 ];

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tandem_routing::{command::Command as QueueCommand, name::Name, table::Row, time::UtcMillis};
+use tandem_routing::{name::Name, table::Row, time::UtcMillis};
 
 use super::{
     AccessCommand, AccessRejection, AllowedHost, Author, Delivery, DeliveryReport, Grant,
@@ -20,6 +20,7 @@ use crate::{
         WEBHOOKS_MAX, WEBHOOKS_PER_TENANT_MAX,
     },
     machine::Machine,
+    rejection::room,
     seal::Sealed,
     secrets,
 };
@@ -417,10 +418,7 @@ impl Machine {
     }
 
     /// A removed tenant's users, tokens, hosts, webhooks and rules of sign-on go with it.
-    pub(crate) fn forget_removed_tenants_access(&mut self, done: &QueueCommand) {
-        if !matches!(done, QueueCommand::RemoveTenant { .. }) {
-            return;
-        }
+    pub(crate) fn forget_access_without_tenant(&mut self) {
         let is_gone = |tenant| self.check_owner(tenant).is_err();
         fn gone<R: Row>(
             rows: &tandem_routing::table::Table<R>,
@@ -478,11 +476,4 @@ impl Machine {
         secrets::replace(&mut self.webhooks, new);
         secrets::replace(&mut self.webhook_headers, new);
     }
-}
-
-fn room(what: &str, used: usize, limit: usize) -> Result<(), Rejection> {
-    if used < limit {
-        return Ok(());
-    }
-    Err(Rejection::LimitReached { what: what.into(), limit: limit as u64 })
 }

@@ -5,6 +5,7 @@
 
 mod apply;
 pub mod bounds;
+mod grant;
 mod identities;
 mod rejection;
 mod rows;
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{name::Name, time::UtcMillis};
 
 pub use self::{
+    grant::{Grant, Purview, Right, Role},
     identities::{FormerTenant, Hire},
     rejection::AccessRejection,
     rows::{
@@ -23,64 +25,6 @@ pub use self::{
     },
 };
 use crate::{audit::Note, command::Command, feed::At, ids::TenantId, seal::Sealed};
-
-/// What somebody's work is. The API's `.proto` says which roles may make each call. Appended to, never reordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Role {
-    Admin,
-    Engineer,
-    Supervisor,
-    Agent,
-    Viewer,
-}
-
-impl Role {
-    pub const ALL: [Self; 5] =
-        [Self::Admin, Self::Engineer, Self::Supervisor, Self::Agent, Self::Viewer];
-
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::Admin => "admin",
-            Self::Engineer => "engineer",
-            Self::Supervisor => "supervisor",
-            Self::Agent => "agent",
-            Self::Viewer => "viewer",
-        }
-    }
-}
-
-/// Personal data that no role includes. Appended to, never reordered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Right {
-    /// Callers' whole numbers, and what they typed.
-    CallerNumbers,
-    /// Callers' voices.
-    Recordings,
-}
-
-impl Right {
-    pub const ALL: [Self; 2] = [Self::CallerNumbers, Self::Recordings];
-
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::CallerNumbers => "caller-numbers",
-            Self::Recordings => "recordings",
-        }
-    }
-}
-
-/// What a user or a token may do.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Grant {
-    pub role: Role,
-    /// The only tenant that it reaches, or [`TenantId::CLUSTER`] when it is not limited.
-    pub tenant: TenantId,
-    /// With the role `agent`, the agent for whom it acts.
-    pub agent: Option<Name>,
-    pub rights: BTreeSet<Right>,
-}
 
 /// How somebody proved who they are. Appended to, never reordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -337,6 +281,7 @@ pub enum SecretKind {
     WebhookHeader,
     /// What a sign-on remembers while the person is at the identity provider.
     SignOnState,
+    MailServer,
 }
 
 impl SecretKind {
@@ -351,6 +296,7 @@ impl SecretKind {
             Self::Webhook => "webhook",
             Self::WebhookHeader => "webhook-header",
             Self::SignOnState => "sign-on",
+            Self::MailServer => "mail-server",
         };
         format!("tandem/{kind}/1/{}/{name}", tenant.0).into_bytes()
     }

@@ -18,7 +18,10 @@ use crate::{
     batch::encoded_len,
     command::Rejection,
     feed::{FeedRow, Record},
-    figures::block::{self, Grain, Place, Subject},
+    figures::{
+        block::{self, Grain, Place, Subject},
+        teams::Member,
+    },
     ids::{AgentId, ContactId, GroupId, Ordinal, SiteId, TenantId},
     limits::{MERGE_STEP_BYTES, MERGE_STEP_ITEMS_MAX},
     machine::{Applied, Machine},
@@ -131,6 +134,11 @@ impl MergeCommand {
 impl Figure {
     pub(crate) fn new(tenant: TenantId, name: &Name, sums: Sums) -> Self {
         Self { tenant, name: name.to_string(), sums }
+    }
+
+    /// Its name without an agent's team; `None` for what had been removed.
+    fn plain_name(&self) -> Option<Name> {
+        Member::read(&self.name).agent.parse().ok()
     }
 }
 
@@ -273,6 +281,7 @@ impl Machine {
         self.keep_hour_before();
         self.queue.forget_figures();
         self.number_intervals.clear();
+        self.team_intervals.clear();
         self.forget_outgoing_figures();
         self.forget_visit_figures();
     }
@@ -377,24 +386,26 @@ impl Machine {
 
     /// Counts a figure in the running interval.
     pub(super) fn count_now(&mut self, figure: &Figure) {
-        let (tenant, Ok(name)) = (figure.tenant, figure.name.parse::<Name>()) else { return };
+        let (tenant, Some(name)) = (figure.tenant, figure.plain_name()) else { return };
         match &figure.sums {
             Sums::Number(sums) => self.count_number(tenant, &name, sums),
             Sums::QueuesCalls(sums) => {
-                self.count_outgoing(Subject::QueuesCalls, tenant, &name, sums)
+                self.count_outgoing(Subject::QueuesCalls, tenant, &figure.name, sums)
             }
             Sums::AgentsCalls(sums) => {
-                self.count_outgoing(Subject::AgentsCalls, tenant, &name, sums)
+                self.count_outgoing(Subject::AgentsCalls, tenant, &figure.name, sums)
             }
-            Sums::Queue(_) | Sums::Site(_) | Sums::Agent(_) => {
-                self.count_in_state(self.queue.interval(), figure)
+            Sums::Agent(sums) => {
+                self.keep_team_of_merged(tenant, Member::read(&figure.name), sums);
+                self.count_in_state(self.queue.interval(), figure);
             }
+            Sums::Queue(_) | Sums::Site(_) => self.count_in_state(self.queue.interval(), figure),
         }
     }
 
     /// Adds a figure to the intervals that the state keeps for two days. It has none for what was removed.
     fn count_in_state(&mut self, start: ClusterTime, figure: &Figure) {
-        let (tenant, Ok(name)) = (figure.tenant, figure.name.parse::<Name>()) else { return };
+        let (tenant, Some(name)) = (figure.tenant, figure.plain_name()) else { return };
         match &figure.sums {
             Sums::Queue(sums)
                 if let Some(id) = self.queue.queue_named(tenant, &name).map(|row| row.id) =>

@@ -583,6 +583,8 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::Announce { .. }
         | Command::Attributed(_)
         | Command::Schedule(_)
+        | Command::Alert(_)
+        | Command::SavedReport(_)
         | Command::Drill(_)
         | Command::Reseal(_)
         | Command::Recording(_)
@@ -635,6 +637,7 @@ fn can_queue_command_be_merged(command: &QueueCommand) -> bool {
         | QueueCommand::RemoveTrunk { .. }
         | QueueCommand::RemovePhone { .. }
         | QueueCommand::RemoveFlow { .. }
+        | QueueCommand::RemoveTeam { .. }
         | QueueCommand::SetWall { .. } => false,
     }
 }

@@ -97,6 +97,8 @@ impl Machine {
             }
             Command::History(command) => self.history_command(node, command),
             Command::Schedule(command) => self.schedule_command(command, events),
+            Command::Alert(command) => self.alert_command(command),
+            Command::SavedReport(command) => self.saved_report_command(command),
             Command::Reseal(all) => self.reseal(all),
             Command::Recording(command) => self.recording_command(node, command),
             Command::Supervise { contact, supervisor, ask } => {

@@ -40,11 +40,20 @@ impl Machine {
         self.forget_removed_trunk(command);
         self.leave_site_to_its_admin(command);
         self.forget_removed_tenants_prompts(command);
-        self.forget_removed_tenants_access(command);
+        self.forget_removed_tenant(command);
         if !goes_on {
             self.count_configured(command, &events[before..]);
         }
         Ok(Reply::Queue(reply))
+    }
+
+    /// What a tenant's people have set up goes with the tenant.
+    pub(crate) fn forget_removed_tenant(&mut self, done: &QueueCommand) {
+        if matches!(done, QueueCommand::RemoveTenant { .. }) {
+            self.forget_access_without_tenant();
+            self.forget_alerts_without_tenant();
+            self.forget_saved_reports_without_tenant();
+        }
     }
 
     /// Handles due deadlines, first the queue's and then the cluster's, within the entry's remaining steps.

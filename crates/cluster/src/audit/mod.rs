@@ -4,6 +4,7 @@
 //! node. Records are rows of the history. They hold no caller's number and no secret.
 
 mod subject;
+mod values;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
@@ -181,6 +182,7 @@ impl Machine {
         if let Some(limit) = origin.author.limit() {
             self.check_bounds(limit, tenant, command)?;
         }
+        self.check_removed_teams(command)?;
         let compared = &subjects[..subjects.len().min(AUDIT_THINGS_COMPARED_MAX)];
         let before: Vec<_> = compared.iter().map(|subject| self.values_of(subject)).collect();
         let tenant = (tenant, self.tenant_name(tenant));

@@ -1,35 +1,34 @@
-//! What each command is about, and how those things are at a moment.
+//! What each command is about.
 
 use std::collections::BTreeSet;
 
 use tandem_routing::{
     command::{Answer, Command as QueueCommand, PlanSpec, Readiness, Reply as QueueReply},
-    digest::row_hash,
-    entity::{LoginState, SiteState},
     name::Name,
     settings::{Kind, Value, Values},
 };
 
 use super::Thing;
 use crate::{
-    access::{AccessCommand, Author, Grant, NewSecret, Proof, Right, UserKey, bounds::host_of},
+    access::{AccessCommand, Author, NewSecret, Proof, UserKey},
+    alerts::{AlertCommand, AlertSpec},
     calls::{
         conversation::{AgentRequest, Target},
         phone::PhoneCommand,
     },
     command::{AdmitNode, Command, Reply},
     configuration::owner,
-    drills::{DrillCommand, DrillId, Progress, Step},
+    drills::{DrillCommand, DrillId, Step},
     history::HistoryCommand,
     ids::{ContactId, NodeId, TenantId},
     machine::Machine,
-    node::Duty,
     outgoing::{OutgoingCommand, registers::RegisterCommand},
     prompt::PromptCommand,
     recording::{
         RecordingCommand, Stretch,
         storage::{Place, StorageCommand},
     },
+    saved_reports::{ReportSpec, SavedReportCommand},
     schedule::{Phase, ScheduleCommand},
 };
 
@@ -50,6 +49,9 @@ pub(super) enum Subject {
     Host(TenantId, String, Option<&'static str>),
     Webhook(TenantId, Name, Vec<(&'static str, Value)>),
     Drill(DrillId),
+    AlertRule(TenantId, Name),
+    SavedReport(TenantId, Name),
+    MailServer(Option<&'static str>),
     /// It gets its name from the reply.
     New(Thing),
     Named(Thing),
@@ -72,6 +74,9 @@ impl Subject {
             Self::Host(_, host, secret) => Thing::named("host", host, set(secret)),
             Self::Webhook(_, name, asked) => Thing::named("webhook", name, asked.clone()),
             Self::Drill(id) => Thing::named("drill", id, []),
+            Self::AlertRule(_, name) => Thing::named("alert-rule", name, []),
+            Self::SavedReport(_, name) => Thing::named("saved-report", name, []),
+            Self::MailServer(secret) => Thing::named("mail-server", "", set(secret)),
             Self::New(thing) => {
                 let name = match reply {
                     Reply::Queue(QueueReply::Enqueued { contact, .. })
@@ -87,11 +92,11 @@ impl Subject {
     }
 }
 
-fn text(value: impl ToString) -> Value {
+pub(super) fn text(value: impl ToString) -> Value {
     Value::Text(value.to_string())
 }
 
-fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Value {
+pub(super) fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Value {
     Value::List(values.into_iter().map(text).collect())
 }
 
@@ -103,7 +108,7 @@ fn named<'a>(
     Subject::Named(Thing::named(kind, name, asked))
 }
 
-fn values<'a>(pairs: impl IntoIterator<Item = (&'a str, Value)>) -> Values {
+pub(super) fn values<'a>(pairs: impl IntoIterator<Item = (&'a str, Value)>) -> Values {
     let said = pairs.into_iter().filter(|(_, value)| !value.is_empty());
     said.map(|(key, value)| (key.to_owned(), value)).collect()
 }
@@ -114,10 +119,6 @@ fn readiness(to: &Readiness) -> String {
         Readiness::NotReady(None) => "not-ready".to_owned(),
         Readiness::NotReady(Some(reason)) => format!("not-ready ({reason})"),
     }
-}
-
-fn rights(rights: &BTreeSet<Right>) -> Value {
-    texts(rights.iter().map(|right| right.word()))
 }
 
 fn asked_by(plan: &PlanSpec) -> impl Iterator<Item = (&'static str, Value)> {
@@ -328,6 +329,24 @@ impl Machine {
                     return (TenantId::CLUSTER, Vec::new());
                 }
             },
+            Command::Alert(command) => match &**command {
+                AlertCommand::PutRule(AlertSpec { tenant, name, .. })
+                | AlertCommand::RemoveRule { tenant, name } => {
+                    (*tenant, Subject::AlertRule(*tenant, name.clone()))
+                }
+                AlertCommand::Judge(_) => return (TenantId::CLUSTER, Vec::new()),
+            },
+            Command::SavedReport(command) => match &**command {
+                SavedReportCommand::Put { spec: ReportSpec { tenant, name, .. }, .. }
+                | SavedReportCommand::Remove { tenant, name } => {
+                    (*tenant, Subject::SavedReport(*tenant, name.clone()))
+                }
+                SavedReportCommand::SetMailServer(server) => {
+                    let secret = server.as_ref().and_then(|server| server.password.as_ref());
+                    (TenantId::CLUSTER, Subject::MailServer(secret.map(|_| "password")))
+                }
+                SavedReportCommand::NoteSending { .. } => return (TenantId::CLUSTER, Vec::new()),
+            },
             Command::Schedule(command) => (
                 TenantId::CLUSTER,
                 match &**command {
@@ -449,6 +468,7 @@ impl Machine {
             Asked::RemoveTrunk { trunk } => settings(Kind::Trunk, trunk),
             Asked::RemovePhone { phone, .. } => settings(Kind::Phone, phone),
             Asked::RemoveFlow { flow, .. } => settings(Kind::Flow, flow),
+            Asked::RemoveTeam { team, .. } => settings(Kind::Team, team),
             Asked::RemoveSkill { tenant, skill, .. } => (*tenant, named("skill", skill, [])),
             Asked::ChangeList { tenant, change } => {
                 let count = |callers: usize| Value::Whole(callers as u64);
@@ -562,104 +582,5 @@ impl Machine {
                 (TenantId::CLUSTER, named("cluster", "", []))
             }
         }
-    }
-
-    /// How a subject is now; `None` if it does not exist, or is only named.
-    pub(super) fn values_of(&self, subject: &Subject) -> Option<Values> {
-        Some(match subject {
-            Subject::Settings(kind, tenant, name) => {
-                let mut values = self.queue.settings_of(*kind, *tenant, name).ok()?;
-                values.remove(kind.named_by());
-                values
-            }
-            Subject::Drill(id) => {
-                let drill = self.drills().get(id)?;
-                let sha256 = match &drill.progress {
-                    Progress::Running(_) => "",
-                    Progress::Over { report_sha256, .. } => report_sha256,
-                };
-                values([
-                    ("verdicts", texts(drill.verdicts.iter().map(|verdict| verdict.word()))),
-                    ("stopped_by", text(drill.stopped_by.as_deref().unwrap_or_default())),
-                    ("report_sha256", text(sha256)),
-                ])
-            }
-            Subject::SiteState(name) => {
-                let state = match self.queue.site_named(name)?.state {
-                    SiteState::Open => "open",
-                    SiteState::Draining => "draining",
-                    SiteState::Closed => "closed",
-                };
-                values([("state", text(state))])
-            }
-            Subject::Login(tenant, name, _) => {
-                let is_out = self.queue.agent_named(*tenant, name)?.login == LoginState::LoggedOut;
-                values([("login", text(if is_out { "logged-out" } else { "logged-in" }))])
-            }
-            Subject::Priority(contact) => {
-                let priority = self.queue.contacts().get(contact)?.priority;
-                values([("priority", Value::Whole(priority.into()))])
-            }
-            Subject::Node(node) => {
-                let duty = if self.duty(*node)? == Duty::Serving { "serving" } else { "draining" };
-                values([("name", text(&self.nodes.get(node)?.name)), ("duty", text(duty))])
-            }
-            Subject::Announcement(tenant) => {
-                values([("prompt", text(&self.announcement(*tenant)?.prompt))])
-            }
-            Subject::User(key, _) => {
-                let user = self.users().get(key)?;
-                let mut all = self.grant_values(&user.grant);
-                all.extend(values([("second_factor", Value::Flag(user.second_factor.is_some()))]));
-                all
-            }
-            Subject::Token(holder) => {
-                let token = self.tokens_of(holder).next()?;
-                let mut all = self.grant_values(&token.grant);
-                all.insert("expires_utc_ms".to_owned(), Value::Whole(token.expires.0));
-                all
-            }
-            Subject::Provider(_) => {
-                let provider = self.provider()?;
-                let rules = provider.rules.iter().map(|rule| {
-                    let mut all = self.grant_values(&rule.grant);
-                    all.insert("value".to_owned(), text(&rule.value));
-                    Value::Table(all)
-                });
-                values([
-                    ("issuer", text(&provider.issuer)),
-                    ("client_id", text(&provider.client_id)),
-                    ("scopes", texts(&provider.scopes)),
-                    ("name_claim", text(&provider.name_claim)),
-                    ("role_claim", text(&provider.role_claim)),
-                    ("rules", Value::List(rules.collect())),
-                ])
-            }
-            Subject::Host(tenant, host, _) => {
-                self.allowed_hosts().get(&(*tenant, host.clone())).map(|_| Values::new())?
-            }
-            Subject::Webhook(tenant, name, _) => {
-                let row = self.webhooks().get(&(*tenant, name.clone()))?;
-                // Many receivers take a secret in the path or the query, so only a change of them shows.
-                let digest = row_hash(&[], row.url.as_bytes()) >> 112;
-                values([
-                    ("host", text(host_of(&row.url)?)),
-                    ("url_digest", text(format!("{digest:04x}"))),
-                    ("kinds", texts(&row.kinds)),
-                    ("rights", rights(&row.rights)),
-                ])
-            }
-            Subject::New(_) | Subject::Named(_) => return None,
-        })
-    }
-
-    fn grant_values(&self, grant: &Grant) -> Values {
-        let name = |name: Option<Name>| name.map_or(text(""), text);
-        values([
-            ("role", text(grant.role.word())),
-            ("tenant", name(self.tenant_name(grant.tenant))),
-            ("agent", name(grant.agent.clone())),
-            ("rights", rights(&grant.rights)),
-        ])
     }
 }

@@ -194,6 +194,7 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::RemoveTrunk { trunk } => format!("trunk {trunk} removed"),
         QueueCommand::RemovePhone { phone, .. } => format!("phone {phone} removed"),
         QueueCommand::RemoveFlow { flow, .. } => format!("flow {flow} removed"),
+ QueueCommand::RemoveTeam { team, .. } => format!("team {team} removed"),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -236,6 +237,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::RemoveAgent { tenant, .. }
         | QueueCommand::RemovePhone { tenant, .. }
         | QueueCommand::RemoveFlow { tenant, .. }
+        | QueueCommand::RemoveTeam { tenant, .. }
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,

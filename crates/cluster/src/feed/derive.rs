@@ -622,6 +622,7 @@ impl<'a> Noting<'a> {
             QueueCommand::RemoveTrunk { trunk } => (TenantId::CLUSTER, Thing::Trunk, trunk),
             QueueCommand::RemovePhone { tenant, phone } => (*tenant, Thing::Phone, phone),
             QueueCommand::RemoveFlow { tenant, flow } => (*tenant, Thing::Flow, flow),
+            QueueCommand::RemoveTeam { tenant, team } => (*tenant, Thing::Team, team),
             QueueCommand::ChangeSettings { tenant, spec } => {
                 (spec.kind.owner(*tenant), spec.kind.into(), &spec.name)
             }

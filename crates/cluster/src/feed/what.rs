@@ -11,6 +11,7 @@ use tandem_routing::{
 
 use super::{ConsultationStep, Consulted};
 use crate::{
+    alerts::Alert,
     ids::{ContactId, OfferNumber, Ordinal},
     outgoing::{About, Limit, PromiseStep, emergency::EmergencyCall},
     recording::{RecordingEvent, monitoring::SupervisorRequest},
@@ -339,6 +340,12 @@ pub enum What {
     ContactErased {
         contact: ContactId,
     },
+    /// An alert has begun, or has become red for the first time.
+    AlertFired(Box<Alert>),
+    AlertEnded {
+        alert: Box<Alert>,
+        lasted: Millis,
+    },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.
@@ -403,6 +410,7 @@ pub enum Thing {
     Trunk,
     Phone,
     Flow,
+    Team,
 }
 
 impl What {
@@ -453,6 +461,8 @@ impl What {
             | Self::AnnouncementSwitched { .. }
             | Self::LimitReached { .. }
             | Self::Promise { .. }
+            | Self::AlertFired(_)
+            | Self::AlertEnded { .. }
             | Self::Emergency(_) => None,
         }
     }
@@ -470,6 +480,7 @@ impl From<Kind> for Thing {
             Kind::Trunk => Self::Trunk,
             Kind::Phone => Self::Phone,
             Kind::Flow => Self::Flow,
+            Kind::Team => Self::Team,
         }
     }
 }

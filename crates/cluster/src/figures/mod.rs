@@ -6,12 +6,13 @@
 
 pub mod block;
 pub mod refusals;
+pub mod teams;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
-    entity::{Agent, AgentInterval, LoginState, QueueInterval, SiteInterval},
+    entity::{Agent, LoginState, QueueInterval, SiteInterval},
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
     name::Name,
     table::{Row, RowChange, Was},
@@ -21,7 +22,7 @@ use tandem_routing::{
 
 use self::block::{Grain, Place, Subject};
 use crate::{
-    ids::{AgentId, QueueId, SiteId, TenantId},
+    ids::{QueueId, SiteId, TenantId},
     machine::Machine,
     rows::rows,
 };
@@ -101,6 +102,7 @@ impl Machine {
             self.write_quarter(start, begins, if is_last { running } else { next });
             over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
         }
+        self.drop_old_team_intervals();
         self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
         self.open_quarter.commit();
     }
@@ -164,11 +166,6 @@ impl Machine {
     /// What was counted in an interval, and what agents did in it before `end` and are still doing.
     fn blocks(&self, place: Place, end: ClusterTime) -> Blocks {
         let (state, start, now) = (&self.queue, place.start, self.now());
-        let going_on = |agent: &Agent| match agent.login {
-            LoginState::LoggedIn(_) if state.is_away(agent.id) => Millis(0),
-            LoginState::LoggedIn(_) => end.since(agent.work_since.max(start)),
-            LoginState::LoggedOut => Millis(0),
-        };
         match place.subject {
             Subject::Queue => {
                 let from = (start, QueueId(0));
@@ -211,7 +208,10 @@ impl Machine {
                 let mut sites: BTreeMap<SiteId, SiteInterval> =
                     state.sites().iter().map(|row| (row.id, counted(row.id))).collect();
                 for agent in state.logged_in_agents().filter(|row| row.tenant != TenantId::TESTS) {
-                    sites.entry(agent.site).or_default().count_time(&agent.work, going_on(agent));
+                    sites
+                        .entry(agent.site)
+                        .or_default()
+                        .count_time(&agent.work, self.going_on(agent, start, end));
                 }
                 let name = |id| state.sites().get(&id).map_or("", |row| row.name.as_str());
                 place.blocks(
@@ -221,28 +221,20 @@ impl Machine {
                 )
             }
             Subject::Agent => {
-                let from = (start, AgentId(0));
-                let rows =
-                    state.agent_intervals().iter_from(&from).take_while(|row| row.start == start);
-                let mut rows: BTreeMap<AgentId, AgentInterval> =
-                    rows.map(|row| (row.agent, *row)).collect();
-                let mut entries = Vec::new();
-                // All others have nothing in this quarter, and a block leaves those out.
-                let mut ids: Vec<AgentId> =
-                    state.agents_counted_in(start).chain(rows.keys().copied()).collect();
-                ids.sort();
-                ids.dedup();
-                for agent in ids.iter().filter_map(|id| state.agents().get(id)) {
-                    let mut sums = rows.remove(&agent.id).unwrap_or_default();
-                    if agent.counted.start == start {
-                        sums.add(&agent.counted);
-                    }
-                    *sums.time_in(&agent.work) += going_on(agent);
-                    entries.push((agent.tenant, agent.name.as_str(), sums));
-                }
-                let removed = rows.into_values().map(|row| (row.tenant, "", row));
-                place.blocks(self.group, now, entries.into_iter().chain(removed))
+                let entries = self.agents_by_team(start, end);
+                let entries =
+                    entries.iter().map(|(tenant, name, sums)| (*tenant, name.as_str(), *sums));
+                place.blocks(self.group, now, entries)
             }
+        }
+    }
+
+    /// The part of an interval, before `end`, for which an agent has done what they still do.
+    fn going_on(&self, agent: &Agent, start: ClusterTime, end: ClusterTime) -> Millis {
+        match agent.login {
+            LoginState::LoggedIn(_) if self.queue.is_away(agent.id) => Millis(0),
+            LoginState::LoggedIn(_) => end.since(agent.work_since.max(start)),
+            LoginState::LoggedOut => Millis(0),
         }
     }
 

@@ -16,7 +16,10 @@ use tandem_routing::{
     time::ClusterTime,
 };
 
-use self::{outcome::Outcome, record::Record};
+use self::{
+    outcome::Outcome,
+    record::{Record, Teams},
+};
 use crate::{
     command::{self, Reply},
     feed::What,
@@ -30,6 +33,7 @@ use crate::{
 const WITHOUT_RECORD: u8 = 2;
 const WITH_RECORD: u8 = 3;
 const OUTGOING: u8 = 4;
+const WITH_TEAMS: u8 = 5;
 
 /// Changes of the history. Appended to, never reordered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,15 +101,17 @@ pub struct EndedContact {
 impl EndedContact {
     #[must_use]
     pub fn stored(&self, group: GroupId) -> RowChange {
-        let outgoing = self.record.as_ref().map(|record| record.outgoing.as_ref());
-        let mut value = vec![match outgoing {
-            None => WITHOUT_RECORD,
-            Some(None) => WITH_RECORD,
-            Some(Some(_)) => OUTGOING,
-        }];
-        append(self, &mut value);
-        self.record.iter().for_each(|record| append(record, &mut value));
-        outgoing.flatten().into_iter().for_each(|about| append(about, &mut value));
+        let mut value = Vec::new();
+        match &self.record {
+            None => append(&(WITHOUT_RECORD, self), &mut value),
+            Some(record @ Record { outgoing, teams, .. }) if *teams != Teams::default() => {
+                append(&(WITH_TEAMS, self, record, outgoing, teams), &mut value);
+            }
+            Some(record @ Record { outgoing: Some(about), .. }) => {
+                append(&(OUTGOING, self, record, about), &mut value)
+            }
+            Some(record) => append(&(WITH_RECORD, self, record), &mut value),
+        }
         RowChange {
             key: history_key(group, self.contact.id),
             value: Some(value),
@@ -122,6 +128,10 @@ impl EndedContact {
             }
             (&OUTGOING, body) => whole(body).map(|(row, record, about)| Self {
                 record: Some(Record { outgoing: Some(about), ..record }),
+                ..row
+            }),
+            (&WITH_TEAMS, body) => whole(body).map(|(row, record, outgoing, teams)| Self {
+                record: Some(Record { outgoing, teams, ..record }),
                 ..row
             }),
             (&WITHOUT_RECORD, body) => whole(body),

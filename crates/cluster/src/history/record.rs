@@ -13,6 +13,7 @@ use super::EndedContact;
 use crate::{
     alone::{Figure, Sums},
     feed::latest,
+    figures::teams::Member,
     ids::{AgentId, ContactId, QueueId, TenantId},
     limits::RECORD_ENTRIES_MAX,
     machine::Machine,
@@ -34,6 +35,35 @@ pub struct Record {
     /// Stored behind the record, in a format of its own.
     #[serde(skip)]
     pub outgoing: Option<About>,
+    /// Stored behind that.
+    #[serde(skip)]
+    pub teams: Teams,
+}
+
+/// The teams that a contact's agents had at the time.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Teams {
+    /// One for each talk of the way, when that talk ended. Those without a team are left out at the end.
+    pub of_talks: Vec<Option<Name>>,
+    /// That of the agent who has placed or promised the call.
+    pub of_placer: Option<Name>,
+}
+
+impl Teams {
+    #[must_use]
+    pub fn of_talk(&self, at: usize) -> Option<&Name> {
+        self.of_talks.get(at)?.as_ref()
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = &Name> {
+        self.of_talks.iter().flatten().chain(&self.of_placer)
+    }
+
+    fn note_last_talk(&mut self, way: &Way, team: Option<Name>) {
+        self.of_talks.resize(way.talks.len().saturating_sub(1), None);
+        self.of_talks.push(team);
+        while self.of_talks.pop_if(|team| team.is_none()).is_some() {}
+    }
 }
 
 /// The queues and the conversations of a contact, in their order.
@@ -59,7 +89,16 @@ pub struct Passage {
     pub way: Way,
 }
 
+/// The teams of a [`Passage`]'s talks. A contact that has met no team has no such row.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PassedTeams {
+    pub contact: ContactId,
+    pub tenant: TenantId,
+    pub teams: Teams,
+}
+
 rows! {
+    PassedTeams by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
     Passage by ContactId: |row| (row.tenant, row.contact), |id| contact_bytes(*id);
 }
 
@@ -110,6 +149,7 @@ impl Machine {
                 ended: self.utc_at(ended.ended),
                 is_erased: false,
                 outgoing: None,
+                teams: Teams::default(),
                 site: self.queue.sites().get(&contact.ingress).map(|row| row.name.clone()),
                 way: self.way_of(contact, ended.ended),
             }
@@ -150,7 +190,36 @@ impl Machine {
             before.iter().flat_map(|row| &row.visited).copied().chain([queue]),
         );
         way.add_talk(self.talk(row.tenant, agent, lasted));
-        self.passages.insert(Passage { contact: id, tenant: row.tenant, way });
+        let (tenant, teams) = (row.tenant, self.teams_with_last_talk(id, row.tenant, &way));
+        if teams != Teams::default() || self.passed_teams.contains(&id) {
+            self.passed_teams.insert(PassedTeams { contact: id, tenant, teams });
+        }
+        self.passages.insert(Passage { contact: id, tenant, way });
+    }
+
+    /// The teams of a live contact's way, as [`Self::way_of`] gives it.
+    #[must_use]
+    pub fn teams_of(&self, contact: &Contact, way: &Way) -> Teams {
+        match contact.state {
+            ContactState::Connected { .. } => {
+                self.teams_with_last_talk(contact.id, contact.tenant, way)
+            }
+            _ => self.teams_passed(contact.id),
+        }
+    }
+
+    fn teams_passed(&self, id: ContactId) -> Teams {
+        self.passed_teams.get(&id).map(|row| row.teams.clone()).unwrap_or_default()
+    }
+
+    fn teams_with_last_talk(&self, id: ContactId, tenant: TenantId, way: &Way) -> Teams {
+        let (mut teams, agent) =
+            (self.teams_passed(id), way.talks.last().and_then(|talk| talk.agent.as_ref()));
+        teams.note_last_talk(
+            way,
+            agent.and_then(|agent| self.queue.team_of_agent_named(tenant, agent)),
+        );
+        teams
     }
 
     fn complete_record(&mut self, id: ContactId) {
@@ -165,6 +234,9 @@ impl Machine {
             record.outgoing = closed.map(|(about, _)| about);
             let EndedContact { contact, reason, ended, .. } = &self.history[at];
             let (tenant, called) = (contact.tenant, contact.called.clone());
+            let placer = record.outgoing.as_ref().and_then(|about| about.agent.as_ref());
+            let of_placer = placer.and_then(|agent| self.queue.team_of_agent_named(tenant, agent));
+            record.teams = Teams { of_placer, ..self.teams_of(contact, &record.way) };
             let target =
                 latest(self.queue.queues(), &contact.queue).map(|row| row.rules.answer_within);
             let (waited, target) = (contact.wait_and_talk(*ended).0, target.unwrap_or_default());
@@ -184,6 +256,7 @@ impl Machine {
             self.history[at].record = self.queue.utc().map(|_| record);
         }
         self.passages.remove(&id);
+        self.passed_teams.remove(&id);
     }
 
     fn add_queues(&self, way: &mut Way, queues: impl Iterator<Item = QueueId>) {
@@ -208,7 +281,9 @@ impl Machine {
     ) {
         self.count_of(id, Figure::new(tenant, &about.queue, Sums::QueuesCalls(sums.clone())));
         if let Some(agent) = &about.agent {
-            self.count_of(id, Figure::new(tenant, agent, Sums::AgentsCalls(sums.clone())));
+            let team = self.queue.team_of_agent_named(tenant, agent);
+            let name = Member::of(agent, team.as_ref()).to_string();
+            self.count_of(id, Figure { tenant, name, sums: Sums::AgentsCalls(sums.clone()) });
         }
     }
 }

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::EndReason,
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
-    name::Name,
     table::{Row, Table},
     time::{ClusterTime, Millis},
 };
@@ -95,7 +94,7 @@ impl Machine {
         &mut self,
         subject: Subject,
         tenant: TenantId,
-        name: &Name,
+        name: &str,
         sums: &OutgoingSums,
     ) {
         let start = self.queue.interval();
@@ -103,7 +102,7 @@ impl Machine {
             start,
             subject: subject as u8,
             tenant,
-            name: name.to_string(),
+            name: name.to_owned(),
             sums: sums.clone(),
         };
         if self.outgoing_intervals.update(&row.key(), |row| row.sums.add(sums)).is_some() {

@@ -90,7 +90,7 @@ impl Machine {
             (Progress::OffTheLine, true) => row.progress = Progress::Running { since: now },
             _ => {}
         }
-        let is_talk = matches!(scene, Scene::Agent(_) | Scene::Outside);
+        let is_talk = matches!(scene, Scene::Agent(_) | Scene::Member { .. } | Scene::Outside);
         if row.scenes.last().is_none_or(|(_, last)| *last != scene) && row.scenes.len() < SCENES_MAX
         {
             row.scenes.push((length, scene));
@@ -180,7 +180,10 @@ impl Machine {
             ContactState::Connected { .. } if contact.on_hold.is_some() => Scene::Hold,
             ContactState::Connected { agent, .. } => {
                 let own = self.queue.agents().get(&agent).filter(|row| row.tenant == tenant);
-                Scene::Agent(own.map(|row| row.name.clone()))
+                match own.map(|row| (row.name.clone(), self.queue.team_of(row))) {
+                    Some((agent, Some(team))) => Scene::Member { agent, team },
+                    own => Scene::Agent(own.map(|(agent, _)| agent)),
+                }
             }
             _ => Scene::Queue(self.queue.queues().get(&contact.queue)?.name.clone()),
         })

@@ -87,6 +87,11 @@ pub enum Scene {
     Outside,
     /// A notice, or a flow that collects digits.
     Flow,
+    /// In place of `Agent`, for an agent who has a team.
+    Member {
+        agent: Name,
+        team: Name,
+    },
 }
 
 /// A part of a recording, from its beginning.

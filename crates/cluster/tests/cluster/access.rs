@@ -58,7 +58,7 @@ fn with_tenant() -> (Sim, TenantId) {
 }
 
 fn put_user(sim: &mut Sim, tenant: TenantId, role: Role) {
-    let grant = Grant { role, tenant, agent: None, rights: [].into() };
+    let grant = Grant { role, tenant, agent: None, rights: [].into(), purview: None };
     let password = Some(Sealed { key: 0, nonce: [1; 24], bytes: vec![2] });
     sim.propose(1, AccessCommand::PutUser { name: "ada".to_owned(), grant, password }.into())
         .unwrap();
@@ -255,7 +255,13 @@ fn hire_zoe_with_credentials(sim: &mut Sim) {
         AgentSpec { name: name("zoe"), site: name("lon"), skills: [].into(), queues: [].into() };
     sim.queue(QueueCommand::PutAgent { tenant: TENANT, agent }).unwrap();
     let tenant = TenantId::CLUSTER;
-    let grant = Grant { role: Role::Agent, tenant, agent: Some(name("zoe")), rights: [].into() };
+    let grant = Grant {
+        role: Role::Agent,
+        tenant,
+        agent: Some(name("zoe")),
+        rights: [].into(),
+        purview: None,
+    };
     let holder = Author { tenant, proof: Proof::Token, name: "desk".to_owned() };
     let token = Token {
         digest: TokenDigest::of("desk"),

@@ -3,6 +3,7 @@
 
 mod access;
 mod agents_gone;
+mod alerts;
 mod alone;
 mod bounds;
 mod callbacks;
@@ -28,4 +29,5 @@ mod refusals;
 mod registers;
 mod samples;
 mod storage;
+mod teams;
 mod trunks;

@@ -69,6 +69,9 @@ impl State {
             Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Flow => {
                 differs_in("flow", &index.extras.flows, *tenant, &spec.name)
             }
+            Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Team => {
+                differs_in("team", &index.extras.teams, *tenant, &spec.name)
+            }
             Command::ChangeSettings { tenant, spec } => {
                 // A change that does not fit is refused for that.
                 let commands = self.settings_outcome(*tenant, spec).map(|outcome| outcome.commands);

@@ -21,6 +21,7 @@ mod rebalance;
 mod retire;
 mod settings;
 mod skills;
+mod teams;
 mod tenants;
 mod transfer;
 mod work;
@@ -168,6 +169,7 @@ impl State {
             Command::RemoveTrunk { trunk } => self.remove_trunk(trunk),
             Command::RemovePhone { tenant, phone } => self.remove_phone(*tenant, phone),
             Command::RemoveFlow { tenant, flow } => self.remove_flow(*tenant, flow),
+            Command::RemoveTeam { tenant, team } => self.remove_team(*tenant, team),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     settings::{
         AgentEntry, Change, Edit, Entry, Extras, IfMissing, Kind, NumberEntry, QueueEntry, Setting,
         SettingsSpec, Shape, SiteEntry, TenantEntry, Value, Values, agent, edit, normal, phone,
-        queue,
+        queue, team,
     },
     state::State,
     trunk::Trunk,
@@ -150,6 +150,7 @@ impl State {
         let text = |key| after.get(key).and_then(Value::as_text);
         match kind {
             Kind::Agent => {
+                self.check_team(tenant, text(agent::TEAM.key))?;
                 let Some(number) = text(agent::NUMBER.key) else { return Ok(()) };
                 let other = self.agent_numbered(tenant, number).filter(|row| row.name != *name);
                 other.map_or(Ok(()), |row| {
@@ -171,6 +172,7 @@ impl State {
                 self.put_phone(tenant, name, site)
             }
             Kind::Flow => self.admit_flow(tenant, name, after),
+            Kind::Team => self.admit_team(tenant, name, text(team::PARENT.key)),
             Kind::Queue | Kind::Number => self.admit_flows_named(tenant, after),
             Kind::Tenant | Kind::Site | Kind::Calendar => Ok(()),
         }
@@ -183,12 +185,22 @@ impl State {
         Ok(Reply::Done)
     }
 
+    /// A team is its row of extras, so it keeps one without values too.
     pub(crate) fn put_extras(&mut self, kind: Kind, tenant: TenantId, name: Name, values: Values) {
+        let is_kept = !values.is_empty() || kind == Kind::Team;
+        self.replace_extras(kind, tenant, name, is_kept.then_some(values));
+    }
+
+    pub(crate) fn drop_extras(&mut self, kind: Kind, tenant: TenantId, name: Name) {
+        self.replace_extras(kind, tenant, name, None);
+    }
+
+    fn replace_extras(&mut self, kind: Kind, tenant: TenantId, name: Name, values: Option<Values>) {
         let owner = kind.owner(tenant);
         if let Some(row) = self.extras.remove(&(owner, kind, name.clone())) {
             self.index.extras.remove(row);
         }
-        if !values.is_empty() {
+        if let Some(values) = values {
             let row = Extras { owner, kind, name: name.clone(), values: values.into() };
             self.index.extras.add(&row);
             self.extras.insert(row);
@@ -196,10 +208,6 @@ impl State {
         if kind == Kind::Number {
             self.rank_anew(&name);
         }
-    }
-
-    pub(crate) fn drop_extras(&mut self, kind: Kind, tenant: TenantId, name: Name) {
-        self.put_extras(kind, tenant, name, Values::new());
     }
 }
 
@@ -230,7 +238,7 @@ fn commands(
     let before = before.unwrap_or(&nothing);
     Some(match kind {
         Kind::Calendar => return None,
-        Kind::Trunk | Kind::Phone | Kind::Flow => Vec::new(),
+        Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team => Vec::new(),
         Kind::Tenant => {
             let TenantEntry { name, quotas, .. } = Entry::of_values(after)?;
             vec![Command::PutTenant { name, quotas }]

@@ -25,7 +25,7 @@ use crate::{
     rules::{NamedQueueRules, Target},
     settings::SettingsSpec,
     time::{Millis, UtcMillis},
-    versions::{FLOWS_SINCE, TELEPHONY_SINCE, WALL_CLOCK_SINCE},
+    versions::{FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE, WALL_CLOCK_SINCE},
 };
 
 /// What can be asked of the queue. Appended to, never reordered: the position is the encoding.
@@ -244,6 +244,8 @@ pub enum Command {
     RemoveFlow { tenant: TenantId, flow: Name },
     /// Sets wall time at once to what most nodes' clocks say. Proposed by the leader.
     SetWall { utc: UtcMillis },
+    /// Removes a team that nobody is part of. [`Command::ChangeSettings`] creates one.
+    RemoveTeam { tenant: TenantId, team: Name },
 }
 
 impl Command {
@@ -295,6 +297,7 @@ impl Command {
             Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
             Self::RemoveFlow { .. } => FLOWS_SINCE,
             Self::SetWall { .. } => WALL_CLOCK_SINCE,
+            Self::RemoveTeam { .. } => TEAMS_SINCE,
         }
     }
 }

@@ -204,6 +204,12 @@ pub enum Rejection {
          (`tandem agent set {0} --capacity task=1`)"
     )]
     AgentMustTakeMessages(Name, ContactId),
+    #[error(
+        "there is no team {0}; `tandem team list` shows the teams, and `tandem team put {0}` adds it"
+    )]
+    TeamMustExist(Name),
+    #[error("team {0} would be part of itself; choose a parent that is not below it")]
+    TeamMustNotBePartOfItself(Name),
 }
 
 impl Rejection {

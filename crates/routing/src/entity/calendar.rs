@@ -45,6 +45,14 @@ impl Calendar {
         at >= self.until || self.open.get(next).is_some_and(|hours| hours.from <= at)
     }
 
+    /// The first moment after `at` at which it opens.
+    #[must_use]
+    pub fn opens_after(&self, at: UtcMillis) -> Option<UtcMillis> {
+        let from = self.open.partition_point(|hours| hours.from <= at);
+        let starts = self.open.get(from..).unwrap_or_default().iter().map(|hours| hours.from);
+        starts.into_iter().find(|start| !self.is_open(UtcMillis(start.0.saturating_sub(1))))
+    }
+
     /// The first moment after `at` at which it closes. Where one span ends as the next begins it stays open.
     #[must_use]
     pub fn closes_after(&self, at: UtcMillis) -> Option<UtcMillis> {

@@ -170,6 +170,22 @@ impl AgentInterval {
         self.not_ready += other.not_ready;
     }
 
+    /// Takes a part of these sums away.
+    pub fn subtract(&mut self, part: &Self) {
+        self.offers = self.offers.saturating_sub(part.offers);
+        self.answered = self.answered.saturating_sub(part.answered);
+        self.missed = self.missed.saturating_sub(part.missed);
+        for (time, part) in [
+            (&mut self.talk, part.talk),
+            (&mut self.wrap_up, part.wrap_up),
+            (&mut self.ringing, part.ringing),
+            (&mut self.available, part.available),
+            (&mut self.not_ready, part.not_ready),
+        ] {
+            time.0 = time.0.saturating_sub(part.0);
+        }
+    }
+
     /// Occupancy, per million: talk and after-contact work, of that and of being ready.
     #[must_use]
     pub fn occupancy_ppm(&self) -> Option<u64> {

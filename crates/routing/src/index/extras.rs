@@ -11,7 +11,7 @@ use crate::{
     flows::Treatment,
     ids::TenantId,
     name::Name,
-    settings::{Extras, Kind, Setting, agent, flow::flow_of, number, queue},
+    settings::{Extras, Kind, Setting, agent, flow::flow_of, number, queue, team},
     trunk::Trunk,
 };
 
@@ -31,6 +31,10 @@ pub(crate) struct ExtrasIndex {
     pub(crate) queues_with_decline_key: BTreeSet<(TenantId, Name)>,
     /// The agents whose minutes of outside calls are limited.
     pub(crate) agents_with_minutes: BTreeSet<(TenantId, Name)>,
+    /// Each team, with its parent.
+    pub(crate) teams: BTreeMap<(TenantId, Name), Option<Name>>,
+    /// The tenant and the name of a team, and an agent or a team that is part of it.
+    pub(crate) team_parts: BTreeSet<(TenantId, Name, Kind, Name)>,
 }
 
 impl ExtrasIndex {
@@ -47,6 +51,7 @@ impl ExtrasIndex {
                 }
                 self.flows.insert(key, flow.into());
             }
+            Kind::Team => _ = self.teams.insert(key, row.team()),
             Kind::Number => {
                 self.numbers_by_flow.extend(named_by_number(row, &number::FLOW));
                 self.direct_numbers.extend(named_by_number(row, &number::DIRECT));
@@ -65,6 +70,7 @@ impl ExtrasIndex {
         if let Some(number) = agent_number(row) {
             self.agent_by_number.insert(number, row.name.clone());
         }
+        self.team_parts.extend(team_part(row));
     }
 
     pub(crate) fn remove(&mut self, row: &Extras) {
@@ -83,6 +89,7 @@ impl ExtrasIndex {
                     self.direct_numbers.remove(&direct);
                 }
             }
+            Kind::Team => _ = self.teams.remove(&key),
             Kind::Agent => _ = self.agents_with_minutes.remove(&key),
             Kind::Queue => {
                 self.treatments.remove(&key);
@@ -93,7 +100,26 @@ impl ExtrasIndex {
         if let Some(number) = agent_number(row) {
             self.agent_by_number.remove(&number);
         }
+        if let Some(part) = team_part(row) {
+            self.team_parts.remove(&part);
+        }
     }
+}
+
+impl Extras {
+    /// An agent's team, or a team's parent.
+    pub(crate) fn team(&self) -> Option<Name> {
+        let setting = match self.kind {
+            Kind::Agent => &agent::TEAM,
+            Kind::Team => &team::PARENT,
+            _ => return None,
+        };
+        self.values.get(setting.key)?.as_text()?.parse().ok()
+    }
+}
+
+fn team_part(row: &Extras) -> Option<(TenantId, Name, Kind, Name)> {
+    Some((row.owner, row.team()?, row.kind, row.name.clone()))
 }
 
 /// The tenant of a number, what this setting of it names, and the number.

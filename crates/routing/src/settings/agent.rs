@@ -16,7 +16,7 @@ use crate::{
     },
     versions::{
         ENCRYPTION_SINCE, EXTRAS_SINCE, IDENTITIES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
-        RECORDING_SINCE, TELEPHONY_SINCE,
+        RECORDING_SINCE, TEAMS_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -108,6 +108,8 @@ settings! { AGENT:
     /// The name by which the identity provider knows the agent, as `amy.jones@example.net`. Letter case does not count.
     SIGN_ON_NAME = Setting::new("sign_on_name", Text(255))
         .unset_means("the agent's name").option("sign-on-name").since(IDENTITIES_SINCE);
+    /// The agent's team. Figures and records keep the team that the agent had at the time.
+    TEAM = Setting::new("team", Name(Some(Kind::Team))).option("team").since(TEAMS_SINCE);
 }
 
 settings! { TIER_FIELDS:

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{
     AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-    Setting, SiteEntry, TenantEntry, TrunkEntry, Value, Values,
+    Setting, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, Value, Values,
 };
 use crate::{
     command::{
@@ -71,6 +71,10 @@ impl State {
             Kind::Flow => {
                 let row = self.flow_named(tenant, name.as_str());
                 (row.map(|_| FlowEntry::of(self, tenant, name).values()), Rejection::FlowMustExist)
+            }
+            Kind::Team => {
+                let entry = self.has_team(tenant, name).then(|| TeamEntry::of(self, tenant, name));
+                (entry.map(|entry| entry.values()), Rejection::TeamMustExist)
             }
         };
         found.ok_or_else(|| missing(name.clone()))
@@ -246,6 +250,14 @@ impl FlowEntry {
     #[must_use]
     pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
         Self { name: name.clone(), extras: state.extras_of(Kind::Flow, tenant, name) }
+    }
+}
+
+impl TeamEntry {
+    /// What the state has under this name.
+    #[must_use]
+    pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
+        Self { name: name.clone(), extras: state.extras_of(Kind::Team, tenant, name) }
     }
 }
 

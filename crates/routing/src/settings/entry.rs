@@ -6,7 +6,7 @@ use super::{
     Kind, Value, Values, agent, center,
     definition::check_record,
     field::{Field, record, unnamed},
-    flow, number, phone, queue, trunk,
+    flow, number, phone, queue, team, trunk,
 };
 use crate::{
     command::{AgentRules, AgentSpec, NumberRules, NumberSpec, QueueSpec},
@@ -109,6 +109,19 @@ pub struct FlowEntry {
     pub extras: Values,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TeamEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
+impl TeamEntry {
+    #[must_use]
+    pub fn parent(&self) -> Option<Name> {
+        self.extras.get(team::PARENT.key)?.as_text()?.parse().ok()
+    }
+}
+
 impl QueueEntry {
     /// Gives the requirements one spelling, so that equal queues compare equal.
     #[must_use]
@@ -164,6 +177,7 @@ pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
             values
         }
         Kind::Phone => PhoneEntry::checked(values)?.values(),
+        Kind::Team => TeamEntry::checked(values)?.values(),
         Kind::Flow => {
             let values = FlowEntry::checked(values)?.values();
             flow::check(&values)?;
@@ -226,6 +240,10 @@ entry!(PhoneEntry, Phone, name, Self { name: unnamed(), extras: Values::new() },
 
 entry!(FlowEntry, Flow, name, Self { name: unnamed(), extras: Values::new() }, {
     flow::NAME => name;
+});
+
+entry!(TeamEntry, Team, name, Self { name: unnamed(), extras: Values::new() }, {
+    team::NAME => name;
 });
 
 // The fields that the first release stored. These lists are closed: a later setting is an extra.

@@ -1,4 +1,4 @@
-//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows, defined once.
+//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows and teams, defined once.
 //!
 //! A definition is a constant in [`queue`], [`agent`], [`number`], [`trunk`], [`phone`] or [`center`]. The keys of files, the API, the
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
@@ -23,6 +23,7 @@ pub mod flow;
 pub mod number;
 pub mod phone;
 pub mod queue;
+pub mod team;
 pub mod trunk;
 
 mod change;
@@ -52,7 +53,7 @@ pub use self::{
     emergency::{EmergencyRoute, Regions},
     entry::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TenantEntry, TrunkEntry, normal,
+        SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
     outgoing::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits, numbers_reached_by},
@@ -64,7 +65,7 @@ pub use self::{
 use crate::{
     ids::TenantId,
     name::Name,
-    versions::{EXTRAS_SINCE, FLOWS_SINCE, TELEPHONY_SINCE},
+    versions::{EXTRAS_SINCE, FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE},
 };
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
@@ -79,10 +80,11 @@ pub enum Kind {
     Trunk,
     Phone,
     Flow,
+    Team,
 }
 
 impl Kind {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Tenant,
         Self::Site,
         Self::Calendar,
@@ -92,6 +94,7 @@ impl Kind {
         Self::Trunk,
         Self::Phone,
         Self::Flow,
+        Self::Team,
     ];
 
     /// The machine version that can change its settings one by one.
@@ -107,6 +110,7 @@ impl Kind {
             | Self::Agent => EXTRAS_SINCE,
             Self::Trunk | Self::Phone => TELEPHONY_SINCE,
             Self::Flow => FLOWS_SINCE,
+            Self::Team => TEAMS_SINCE,
         }
     }
 
@@ -123,6 +127,7 @@ impl Kind {
             Self::Trunk => "trunk",
             Self::Phone => "phone",
             Self::Flow => "flow",
+            Self::Team => "team",
         }
     }
 
@@ -139,6 +144,7 @@ impl Kind {
             Self::Trunk => trunk::TRUNK,
             Self::Phone => phone::PHONE,
             Self::Flow => flow::FLOW,
+            Self::Team => team::TEAM,
         }
     }
 
@@ -158,7 +164,8 @@ impl Kind {
             | Self::Number
             | Self::Agent
             | Self::Phone
-            | Self::Flow => tenant,
+            | Self::Flow
+            | Self::Team => tenant,
         }
     }
 }

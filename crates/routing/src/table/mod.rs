@@ -138,7 +138,10 @@ impl<R: Row> Table<R> {
     }
 
     /// Rows whose key is `start` or later, in key order.
-    pub fn iter_from(&self, start: &R::Key) -> impl DoubleEndedIterator<Item = &R> {
+    pub fn iter_from<'a>(
+        &'a self,
+        start: &R::Key,
+    ) -> impl DoubleEndedIterator<Item = &'a R> + use<'a, R> {
         self.rows.values_from(start).map(|kept| &kept.row)
     }
 

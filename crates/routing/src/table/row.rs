@@ -186,6 +186,12 @@ pub enum TableTag {
     EncryptedTestCalls = 117,
     Storage = 118,
     UnsentErasure = 119,
+    TeamInterval = 120,
+    PassedTeams = 121,
+    AlertRule = 122,
+    Alert = 123,
+    SavedReport = 124,
+    MailServer = 125,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -130,6 +130,9 @@ struct Filter {
     /// Only calls in which this agent talked.
     #[arg(long)]
     agent: Option<String>,
+    /// Only calls in which somebody talked who was in this team, or in one below it.
+    #[arg(long)]
+    team: Option<String>,
     /// Only calls of this number, in any spelling. It needs the right caller-numbers.
     #[arg(long, value_name = "NUMBER")]
     caller: Option<String>,
@@ -147,6 +150,7 @@ impl Filter {
             to_utc_ms: self.to.map_or(0, |to| utc_ms(Some(to)).max(1)),
             queue: self.queue.unwrap_or_default(),
             agent: self.agent.unwrap_or_default(),
+            team: self.team.unwrap_or_default(),
             caller: self.caller.unwrap_or_default(),
             held: self.held,
             ..Default::default()

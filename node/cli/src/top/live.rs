@@ -42,7 +42,8 @@ async fn follow_at(
     seen: &watch::Sender<Option<Seen>>,
 ) -> Option<()> {
     let mut client = CenterClient::new(session.lasting(session.open(node).await.ok()?));
-    let request = api::WatchCenterRequest { tenant: session.tenant(), all_queues: true };
+    let request =
+        api::WatchCenterRequest { tenant: session.tenant(), all_queues: true, ..<_>::default() };
     let mut updates = timeout(SILENT, client.watch(request)).await.ok()?.ok()?.into_inner();
     loop {
         let update = timeout(SILENT, updates.message())

@@ -91,7 +91,7 @@ async fn look_with(session: &Session, consistency: i32) -> Result<Center, CliErr
         consistency,
         tenant: tenant.clone(),
         page_size: PAGE,
-        page_token: String::new(),
+        ..<_>::default()
     };
     let mut queues = Vec::new();
     loop {

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use tandem_routing::{
     ids::TenantId,
+    limits::TEAM_DEPTH_MAX,
     name::Name,
     settings::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TenantEntry, TrunkEntry,
+        SiteEntry, TeamEntry, TenantEntry, TrunkEntry,
     },
     state::State,
 };
@@ -24,6 +25,7 @@ pub(super) struct Whole {
     pub(super) trunks: BTreeMap<Name, TrunkEntry>,
     pub(super) phones: BTreeMap<Name, PhoneEntry>,
     pub(super) flows: BTreeMap<Name, FlowEntry>,
+    pub(super) teams: BTreeMap<Name, TeamEntry>,
 }
 
 fn by_name<E: Entry>(entries: impl Iterator<Item = E>) -> BTreeMap<Name, E> {
@@ -48,10 +50,25 @@ impl Whole {
             agents: by_name(agents.map(|row| AgentEntry::of(state, row))),
             trunks: by_name(trunks.map(|row| TrunkEntry::of(state, row))),
             phones: by_name(state.phones_of(tenant).map(|row| PhoneEntry::of(state, row))),
+            teams: by_name(
+                state.teams_of(tenant).map(|(name, _)| TeamEntry::of(state, tenant, name)),
+            ),
             flows: by_name(
                 state.flows_of(tenant).map(|(name, _)| FlowEntry::of(state, tenant, name)),
             ),
         }
+    }
+
+    /// The teams, each behind its parent.
+    pub(super) fn teams_from_the_top(&self) -> Vec<&TeamEntry> {
+        let depth = |team: &&TeamEntry| {
+            let above = std::iter::successors(team.parent(), |name| self.teams.get(name)?.parent());
+            // Documents may name a circle, which the trial then refuses.
+            above.take(2 * TEAM_DEPTH_MAX).count()
+        };
+        let mut teams: Vec<_> = self.teams.values().collect();
+        teams.sort_by_cached_key(depth);
+        teams
     }
 
     /// True when there is such a thing.
@@ -66,6 +83,7 @@ impl Whole {
             Kind::Trunk => self.trunks.contains_key(name),
             Kind::Phone => self.phones.contains_key(name),
             Kind::Flow => self.flows.contains_key(name),
+            Kind::Team => self.teams.contains_key(name),
         }
     }
 }

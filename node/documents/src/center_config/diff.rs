@@ -75,6 +75,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     put(&before.queues, &after.queues, &mut found);
     put(&before.flows, &after.flows, &mut found);
     put(&before.numbers, &after.numbers, &mut found);
+    put(&before.teams, &after.teams, &mut found);
     put(&before.agents, &after.agents, &mut found);
     put(&before.trunks, &after.trunks, &mut found);
     put(&before.phones, &after.phones, &mut found);
@@ -85,6 +86,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     gone(&before.flows, &after.flows, &mut found);
     gone(&before.queues, &after.queues, &mut found);
     gone(&before.agents, &after.agents, &mut found);
+    gone(&before.teams, &after.teams, &mut found);
     gone(&before.calendars, &after.calendars, &mut found);
     gone(&before.tenants, &after.tenants, &mut found);
     found
@@ -227,6 +229,7 @@ pub(super) fn steps(
     steps.extras(&current.flows, &target.flows);
     steps.extras(&current.queues, &target.queues);
     steps.extras(&current.numbers, &target.numbers);
+    steps.teams();
     steps.free_agents_numbers();
     steps.extras(&current.agents, &target.agents);
     steps.removals();
@@ -400,6 +403,19 @@ impl Steps<'_> {
         }
     }
 
+    fn teams(&mut self) {
+        let none = Values::new();
+        for team in self.target.teams_from_the_top() {
+            let before = self.current.teams.get(&team.name);
+            if before != Some(team) {
+                let spec = SettingsSpec::extras(before.map_or(&none, Entry::extras), team);
+                let (tenant, spec) =
+                    (self.tenant, SettingsSpec { if_missing: IfMissing::Create, ..spec }.into());
+                self.push(Kind::Team, &team.name, Command::ChangeSettings { tenant, spec });
+            }
+        }
+    }
+
     /// Takes their number from agents whose number goes to another, so that two can swap.
     fn free_agents_numbers(&mut self) {
         fn number(entry: &AgentEntry) -> Option<&Value> {
@@ -472,6 +488,10 @@ impl Steps<'_> {
         for name in agents.filter(|name| !self.target.agents.contains_key(*name)) {
             let agent = name.clone();
             self.push(Kind::Agent, name, Command::RemoveAgent { tenant, agent });
+        }
+        let teams = self.current.teams_from_the_top().into_iter().rev().map(Entry::name);
+        for name in teams.filter(|name| !self.target.teams.contains_key(*name)) {
+            self.push(Kind::Team, name, Command::RemoveTeam { tenant, team: name.clone() });
         }
         let calendars = self.current.calendars.keys();
         for name in calendars.filter(|name| !self.target.calendars.contains_key(*name)) {

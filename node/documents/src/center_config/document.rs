@@ -6,7 +6,7 @@ use tandem_routing::{
     name::Name,
     settings::{
         AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TenantEntry, TrunkEntry, flow::STEP, normal,
+        SiteEntry, TeamEntry, TenantEntry, TrunkEntry, flow::STEP, normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -35,6 +35,7 @@ pub(super) struct Said {
     pub(super) trunks: Entries<TrunkEntry>,
     pub(super) phones: Entries<PhoneEntry>,
     pub(super) flows: Entries<FlowEntry>,
+    pub(super) teams: Entries<TeamEntry>,
     /// The prompts that they name.
     pub(super) prompts: Vec<(String, At)>,
     /// Problems, in no order.
@@ -113,6 +114,10 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
                 "secrets do not belong in configuration files (tandem phone password NAME --file FILE)",
             ),
             ("agent", "who sits at a phone is not configuration: use tandem phone seat"),
+        ],
+        Kind::Team => &[
+            ("agents", "each agent names their team: write team = \"NAME\" in [[agent]]"),
+            ("members", "each agent names their team: write team = \"NAME\" in [[agent]]"),
         ],
         Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow => &[],
     }
@@ -203,6 +208,7 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Trunk => read_row(row, reader, &mut said.trunks, identity),
                 Kind::Phone => read_row(row, reader, &mut said.phones, identity),
                 Kind::Flow => read_row(row, reader, &mut said.flows, identity),
+                Kind::Team => read_row(row, reader, &mut said.teams, identity),
             }
         }
     }
@@ -274,6 +280,7 @@ impl Said {
                 Kind::Trunk => self.trunks.contains_key(name),
                 Kind::Phone => self.phones.contains_key(name),
                 Kind::Flow => self.flows.contains_key(name),
+                Kind::Team => self.teams.contains_key(name),
             };
             let there = current.has(*kind, name);
             let stays = there && (prune == Prune::No || *kind == Kind::Site);
@@ -307,6 +314,7 @@ impl Said {
         look!(trunks);
         look!(phones);
         look!(flows);
+        look!(teams);
         self.problems.append(&mut found);
     }
 }

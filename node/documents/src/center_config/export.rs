@@ -24,6 +24,7 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     whole.queues.values().for_each(|row| entry(&mut text, row));
     whole.flows.values().for_each(|row| entry(&mut text, row));
     whole.numbers.values().for_each(|row| entry(&mut text, row));
+    whole.teams.values().for_each(|row| entry(&mut text, row));
     whole.agents.values().for_each(|row| entry(&mut text, row));
     whole.phones.values().for_each(|row| entry(&mut text, row));
     text

@@ -73,7 +73,7 @@ const PROBLEMS_FOUND_MAX: usize = 2_000;
 /// Each removal looks at all of those, and every node does that while calls wait.
 const REMOVAL_WORK_MAX: usize = 20_000_000;
 
-/// What becomes of calendars, queues, numbers, agents, phones, flows and trunks that no document speaks of.
+/// What becomes of calendars, queues, numbers, agents, phones, flows, teams and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prune {
     /// They stay as they are.
@@ -112,7 +112,7 @@ pub struct Plan {
 /// What becomes of one thing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone` or `flow`.
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone`, `flow` or `team`.
     pub kind: &'static str,
     pub name: Name,
     /// New, changed or removed.
@@ -399,6 +399,7 @@ impl Said {
             Kind::Trunk => self.trunks.get(name).map(|row| row.at),
             Kind::Phone => self.phones.get(name).map(|row| row.at),
             Kind::Flow => self.flows.get(name).map(|row| row.at),
+            Kind::Team => self.teams.get(name).map(|row| row.at),
         }
     }
 
@@ -414,6 +415,7 @@ impl Said {
             Kind::Trunk => self.trunks.get(name).map(|row| &row.keys),
             Kind::Phone => self.phones.get(name).map(|row| &row.keys),
             Kind::Flow => self.flows.get(name).map(|row| &row.keys),
+            Kind::Team => self.teams.get(name).map(|row| &row.keys),
         };
         let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
         keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
@@ -455,6 +457,8 @@ impl Said {
         target.phones.extend(phones);
         let flows = self.flows.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
         target.flows.extend(flows);
+        let teams = self.teams.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.teams.extend(teams);
         target
     }
 }
@@ -490,6 +494,7 @@ fn refusals(
             Rejection::BadRequirement(_) => "requirement",
             Rejection::QueueMustBeServed { .. } => "queues",
             Rejection::AgentNumberMustBeFree { .. } => "number",
+            Rejection::TeamMustNotBePartOfItself(_) => "parent",
             _ => "",
         };
         let at = Some(key).filter(|key| !key.is_empty());

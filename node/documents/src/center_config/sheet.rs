@@ -3,14 +3,17 @@
 //! An import becomes a document with the agents who change. So it is planned, applied as a whole and taken back like
 //! any other document. Agents that do not fit into one log entry go into further documents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::limits::{CONFIGURATION_BYTES_MAX, CONFIGURATION_CHANGES_MAX};
 use tandem_common::config::nearest;
 use tandem_routing::{
     limits::SETTING_VALUES_MAX,
     name::Name,
-    settings::{AgentEntry, Change, Edit, Entry, Kind, Options, Shape, Value, Values, agent, edit},
+    settings::{
+        AgentEntry, Change, Edit, Entry, Kind, Options, Shape, TeamEntry, Value, Values, agent,
+        edit, team,
+    },
 };
 
 use super::{
@@ -49,15 +52,24 @@ pub struct Part {
     pub lines: BTreeMap<usize, usize>,
     lines_written: usize,
     changes: usize,
+    teams: BTreeSet<Name>,
 }
 
 impl Import {
-    fn add(&mut self, text: &str, changes: usize, line: usize) {
+    fn add(&mut self, text: &str, changes: usize, new_team: Option<Name>, line: usize) {
+        let mut of_team = String::new();
+        if let Some(name) = new_team.clone() {
+            export::entry(&mut of_team, &TeamEntry { name, extras: Values::new() });
+        }
         let has_room = |part: &Part| {
-            part.changes + changes <= CONFIGURATION_CHANGES_MAX
-                && part.document.len() + text.len() <= CONFIGURATION_BYTES_MAX
+            part.changes + changes + usize::from(new_team.is_some()) <= CONFIGURATION_CHANGES_MAX
+                && part.document.len() + of_team.len() + text.len() <= CONFIGURATION_BYTES_MAX
         };
         let mut part = self.parts.pop_if(|part| has_room(part)).unwrap_or_default();
+        // Each part is planned by itself, so each adds the teams that it needs.
+        let adds_team = new_team.is_some_and(|team| part.teams.insert(team));
+        let text = &if adds_team { of_team + text } else { text.to_owned() };
+        let changes = changes + usize::from(adds_team);
         part.lines.insert(part.lines_written + 1, line);
         part.lines_written += text.lines().count();
         part.changes += changes;
@@ -186,10 +198,24 @@ impl Center {
                 export::entry(&mut text, &agent);
                 // Settings such as the display name take a change of their own.
                 let extras = known.map_or(!agent.extras.is_empty(), |it| it.extras != agent.extras);
-                import.add(&text, 1 + usize::from(extras), row.number);
+                let new_team = team_of(&agent).filter(|team| !self.whole.teams.contains_key(team));
+                import.add(&text, 1 + usize::from(extras), new_team, row.number);
             }
         }
         if faults.is_empty() { Ok(import) } else { Err(faults) }
+    }
+
+    /// The name of the only team that has this display name, unless a team has it as its name.
+    fn team_shown_as(&self, text: &str) -> Option<&str> {
+        let (teams, text) = (&self.whole.teams, text.to_lowercase());
+        if teams.keys().any(|name| name.as_str().eq_ignore_ascii_case(&text)) {
+            return None;
+        }
+        let mut found = teams.values().filter(|row| {
+            let shown = row.extras.get(team::DISPLAY_NAME.key).and_then(Value::as_text);
+            shown.is_some_and(|shown| shown.to_lowercase() == text)
+        });
+        found.next().filter(|_| found.next().is_none()).map(|row| row.name.as_str())
     }
 
     fn agent(
@@ -224,6 +250,9 @@ impl Center {
         for (at, column) in columns.iter().enumerate() {
             let (notation, items) = match column {
                 _ if cell(at).is_empty() => continue,
+                Column::Whole(notation) if notation.setting.key == agent::TEAM.key => {
+                    (notation, vec![self.team_shown_as(cell(at)).unwrap_or(cell(at)).to_owned()])
+                }
                 Column::Whole(notation) => (notation, items(notation, cell(at))),
                 Column::OneKey(notation, key) => (notation, vec![format!("{key}={}", cell(at))]),
                 Column::Name | Column::Ignored | Column::Untitled => continue,
@@ -238,6 +267,10 @@ impl Center {
                 let read = notation.read(&item);
                 let read = read.or_else(|cause| notation.read(whole_number(&item)).or(Err(cause)));
                 let value = read.map_err(|cause| match column {
+                    _ if notation.setting.key == agent::TEAM.key => format!(
+                        "{item:?} is not the display name of one team, and cannot be the name of a new one; add the team \
+                         first, or write its name without spaces and accents"
+                    ),
                     Column::OneKey(_, key) => {
                         format!("{:?} in the column of {key} cannot be read: {cause}", cell(at))
                     }
@@ -256,6 +289,10 @@ impl Center {
         known.inspect(|known| agent.forget_left_queues(known));
         Ok(agent)
     }
+}
+
+fn team_of(agent: &AgentEntry) -> Option<Name> {
+    agent.extras.get(agent::TEAM.key)?.as_text()?.parse().ok()
 }
 
 enum Column {
@@ -444,13 +481,14 @@ fn items(notation: &Notation, cell: &str) -> Vec<String> {
     items.filter(|item| !item.is_empty()).map(str::to_owned).collect()
 }
 
-/// How sites, queues and skills are spelled, by their small letters. Spreadsheets and people capitalize.
+/// How sites, queues, teams and skills are spelled, by their small letters. Spreadsheets and people capitalize.
 struct Spellings(BTreeMap<(Option<Kind>, String), Vec<String>>);
 
 impl Spellings {
     fn of(Center { whole, sites, skills, .. }: &Center) -> Self {
         let sites = whole.sites.keys().chain(sites).map(|name| (Some(Kind::Site), name));
         let queues = whole.queues.keys().map(|name| (Some(Kind::Queue), name));
+        let teams = whole.teams.keys().map(|name| (Some(Kind::Team), name));
         let asked = whole.queues.values().flat_map(|queue| queue.requirements());
         let asked = asked.chain(whole.numbers.values().map(|number| &number.spec.requirement));
         let had = whole.agents.values().flat_map(|agent| agent.spec.skills.keys());
@@ -460,7 +498,7 @@ impl Spellings {
             .chain(skills)
             .map(|name| (None, name));
         let mut all: BTreeMap<_, Vec<String>> = BTreeMap::new();
-        for (kind, name) in sites.chain(queues).chain(skills) {
+        for (kind, name) in sites.chain(queues).chain(teams).chain(skills) {
             let known = all.entry((kind, name.as_str().to_ascii_lowercase())).or_default();
             if !known.iter().any(|it| it == name.as_str()) {
                 known.push(name.to_string());

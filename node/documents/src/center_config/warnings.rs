@@ -246,7 +246,8 @@ fn unmet(
             | Kind::Agent
             | Kind::Trunk
             | Kind::Phone
-            | Kind::Flow => {}
+            | Kind::Flow
+            | Kind::Team => {}
         }
         for lack in lacking(staff, asked) {
             let at = said.at_key(one.kind, &one.name, "requirement");

@@ -45,6 +45,8 @@ fn show_grant(grant: &Grant) -> Option<api::Grant> {
         role: grant.role.word().to_owned(),
         agent: grant.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
         rights: grant.rights.iter().map(|right| right.word().to_owned()).collect(),
+        teams: grant.purview.iter().flat_map(|it| &it.teams).map(ToString::to_string).collect(),
+        queues: grant.purview.iter().flat_map(|it| &it.queues).map(ToString::to_string).collect(),
     })
 }
 
@@ -73,7 +75,23 @@ impl Api {
             asked.rights.iter().map(|right| one_of("a right", right, &Right::ALL, Right::word));
         let rights = rights.collect::<Result<_, _>>()?;
         let agent = (!asked.agent.is_empty()).then(|| name("agent", &asked.agent)).transpose()?;
-        let grant = Grant { role, tenant: self.tenant_or_cluster(tenant).await?, agent, rights };
+        let purview = self.read_purview(tenant, &asked.teams, &asked.queues).await?;
+        let grant =
+            Grant { role, tenant: self.tenant_or_cluster(tenant).await?, agent, rights, purview };
+        if grant.purview.is_some()
+            && !matches!(role, Role::Supervisor | Role::Viewer | Role::Wallboard)
+        {
+            return Err(Status::invalid_argument(
+                "only the roles supervisor, viewer and wallboard can be limited to teams and queues; leave those out",
+            ));
+        }
+        if role == Role::Wallboard
+            && (self.rule.name != "Tokens.Create" || !grant.rights.is_empty())
+        {
+            return Err(Status::invalid_argument(
+                "the role wallboard is for a token without rights: `tandem token create NAME --role wallboard`",
+            ));
+        }
         if grant.agent.is_some() && role != Role::Agent {
             return Err(Status::invalid_argument(
                 "only the role agent acts for one agent; leave the agent out",

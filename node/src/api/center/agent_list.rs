@@ -102,7 +102,7 @@ impl Filter {
                     state == "logged-in" || state == work_words(&row.work).0
                 }
             };
-            row.tenant == view.tenant
+            view.sees_agent(row)
                 && self.only.as_ref().is_none_or(|name| row.name == *name)
                 && queue.is_none_or(|queue| queue.is_some_and(|queue| row.queues.contains(&queue)))
                 && site.is_none_or(|site| site == Some(row.site))
@@ -121,7 +121,7 @@ pub(crate) fn agents(
     move |view, look| {
         let state = view.machine.queue();
         if let Some(name) = &filter.only {
-            let agent = state.agent_named(view.tenant, name);
+            let agent = view.agent_named(name);
             let agent = agent.ok_or_else(|| refused(Rejection::AgentMustExist(name.clone())))?;
             return Ok(Some(Found { rows: vec![view.agent(agent)], next: None }));
         }
@@ -155,17 +155,21 @@ impl SortBy {
     fn rank(self, view: View<'_>, row: &Agent) -> Option<Rank> {
         let is_at_work = row.login != LoginState::LoggedOut;
         match self {
-            Self::Name => {
-                let shown = view.machine.queue().display_name(row).unwrap_or(row.name.as_str());
-                Some(Rank::Text(without_accents(shown).to_lowercase()))
-            }
+            Self::Name => Some(Rank::Text(sorting_name(view, row))),
             Self::Site => Some(Rank::Text(view.site_name(row.site))),
             Self::State => is_at_work.then(|| Rank::Text(work_words(&row.work).0.to_owned())),
             // Time passes between two looks, so the ranks are counted from a time that stands still.
             Self::InState => is_at_work.then_some(Rank::Number(u64::MAX - row.work_since.0)),
-            Self::Handled => is_at_work.then_some(Rank::Number(row.tally.contacts.into())),
+            Self::Handled => (is_at_work && view.sees_figures_of_agents())
+                .then_some(Rank::Number(row.tally.contacts.into())),
         }
     }
+}
+
+/// The text by which an agent is sorted among others.
+pub(in crate::api) fn sorting_name(view: View<'_>, row: &Agent) -> String {
+    without_accents(view.machine.queue().display_name(row).unwrap_or(row.name.as_str()))
+        .to_lowercase()
 }
 
 /// People look for Ängel under A.

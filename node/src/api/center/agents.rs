@@ -44,7 +44,8 @@ impl Agents for Api {
         &self,
         request: Request<ListAgentsRequest>,
     ) -> Result<Response<ListAgentsReply>, Status> {
-        self.list_agents(request.into_inner()).await.map(Response::new)
+        let asked = request.into_inner();
+        self.narrowed(&asked.tenant, &asked.team).await?.list_agents(asked).await.map(Response::new)
     }
 
     async fn put(&self, request: Request<PutAgentRequest>) -> Result<Response<PutReply>, Status> {

@@ -129,6 +129,7 @@ fn show(view: View<'_>, calendar: &Calendar) -> api::Calendar {
     let utc = view.utc();
     let goes_by = |queue: &&Queue| {
         queue.rules.hours.as_ref().is_some_and(|hours| hours.calendar == calendar.id)
+            && view.sees_queue(queue.name.as_str())
     };
     let queues = view.machine.queue().queues().iter().filter(goes_by);
     api::Calendar {

@@ -28,6 +28,12 @@ pub(crate) struct Staff {
     pub(crate) without_phone: u64,
 }
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct AtWork {
+    pub(crate) is_ready: bool,
+    pub(crate) lacks_phone: bool,
+}
+
 /// All that counting needs of a queue. It is looked up once for each agent who serves it, four times a second.
 #[derive(Debug)]
 struct Counted {
@@ -43,6 +49,8 @@ pub(crate) struct Census {
     queues: IdMap<QueueId, Counted>,
     pub(crate) tenants: BTreeMap<TenantId, Staff>,
     pub(crate) held_too_long: Vec<ContactId>,
+    /// The agents who are logged in, by rising id.
+    pub(crate) at_work: Vec<(AgentId, AtWork)>,
 }
 
 impl Census {
@@ -71,11 +79,11 @@ impl Census {
             let of_tenant = self.tenants.entry(agent.tenant).or_default();
             of_tenant.logged_in += 1;
             of_tenant.ready += u64::from(is_ready);
-            of_tenant.without_phone += u64::from(
-                agent.work == WorkState::Ready
-                    && agent.device != DeviceState::Registered
-                    && agent.capacity.most(Channel::Voice) > 0,
-            );
+            let lacks_phone = agent.work == WorkState::Ready
+                && agent.device != DeviceState::Registered
+                && agent.capacity.most(Channel::Voice) > 0;
+            of_tenant.without_phone += u64::from(lacks_phone);
+            self.at_work.push((agent.id, AtWork { is_ready, lacks_phone }));
             let abilities = agent.abilities();
             for queue in agent.queues.iter() {
                 let Counted { staff, asked, .. } =

@@ -59,7 +59,11 @@ impl Queues for Api {
         let asked = request.into_inner();
         let page =
             Page::asked(asked.page_size, &asked.page_token, |id| id.parse().ok().map(QueueId))?;
-        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, statuses(page)).await?;
+        let (as_of, found) = self
+            .narrowed(&asked.tenant, &asked.team)
+            .await?
+            .survey(&asked.tenant, asked.consistency, statuses(page))
+            .await?;
         Ok(Response::new(ListQueuesReply {
             as_of: Some(as_of),
             queues: found.rows,
@@ -261,7 +265,10 @@ pub(crate) fn statuses(
     move |view, look| {
         let state = view.machine.queue();
         if queues.is_none() {
-            let show = |row: &Queue| (row.tenant == view.tenant).then(|| status(view, row));
+            let show = |row: &Queue| {
+                (row.tenant == view.tenant && view.sees_queue(row.name.as_str()))
+                    .then(|| status(view, row))
+            };
             queues = gathering.go_on(look, state.queues(), show);
         }
         let seen = queues.is_some() && census.go_on(view, look);

@@ -14,12 +14,11 @@ use tandem_proto::api::v1::{
     self as api, ConversationReply, ConversationRequest, ThirdPartyRequest,
     third_party_request::Target as Named,
 };
-use tandem_routing::entity::ContactState;
+use tandem_routing::{command::Rejection, entity::ContactState};
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::access::one_of,
-    api::{Api, contacts::contact_id, name, read::View},
+    api::{Api, access::one_of, contacts::contact_id, name, read::View, tenancy::refused},
     rpc::conversations_server::Conversations,
 };
 
@@ -88,6 +87,15 @@ impl Conversations for Api {
             (contact_id(&asked.id)?, name("supervisor", &asked.supervisor)?);
         let ask = one_of("mode", &asked.mode, &SupervisorRequest::ALL, SupervisorRequest::word)?;
         self.must_be_own(&asked.tenant, contact).await?;
+        // Somebody who has signed on has the provider's id behind their name.
+        let own_name = self.caller.author.name.split(" <").next().unwrap_or_default();
+        if self.visible.is_some() && !supervisor.as_str().eq_ignore_ascii_case(own_name) {
+            let missing = || refused(Rejection::AgentMustExist(supervisor.clone()));
+            self.look(&asked.tenant, 0, |view| {
+                view.agent_named(&supervisor).map(drop).ok_or_else(missing)
+            })
+            .await?;
+        }
         self.propose(Command::Supervise { contact, supervisor, ask }, asked.idempotency_key)
             .await?;
         Ok(Response::new(ConversationReply {}))

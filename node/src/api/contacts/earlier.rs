@@ -49,7 +49,11 @@ impl Api {
         if let Some(caller) = self.wanted_caller(&asked.tenant, caller, Matching::Whole).await? {
             let ordinals = core.caller_lookups.ask(caller.spellings.clone()).await;
             reply.incomplete = ordinals.is_none();
-            let wanted = Wanted::of_caller(BTreeMap::from([(tenant, tenant_name)]), caller);
+            let wanted = Wanted::of_caller(
+                BTreeMap::from([(tenant, tenant_name)]),
+                caller,
+                self.visible.clone(),
+            );
             let scan = Scan::new(self, 0..u64::MAX)?;
             let search = move |store: &Store| {
                 let (mut found, mut read) = (Vec::new(), 0);

@@ -73,7 +73,8 @@ pub(crate) fn explanation(
         let seen = contacts.each(look, state.contacts(), |other| {
             ahead += u64::from(explain::is_ahead(other, contact));
         }) && agents.go_on(look, state.agents(), |agent| {
-            if agent.queues.iter().any(|queue| contact.waits_in(*queue)) {
+            let is_in_sight = view.visible.is_none() || view.sees_agent(agent);
+            if is_in_sight && agent.queues.iter().any(|queue| contact.waits_in(*queue)) {
                 more_agents = reasons.len() == limit;
                 if more_agents {
                     return ControlFlow::Break(());

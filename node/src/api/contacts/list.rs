@@ -146,7 +146,7 @@ impl Filter {
                 })
         };
         Ok(move |row: &Contact| {
-            row.tenant == view.tenant
+            view.sees_contact(row)
                 && queue.is_none_or(|id| row.queue == id)
                 && (!self.held_too_long || view.is_held_too_long(row))
                 && (self.messages.is_none() || is_message(row))

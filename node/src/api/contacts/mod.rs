@@ -103,14 +103,24 @@ impl Contacts for Api {
         &self,
         request: Request<ListContactsRequest>,
     ) -> Result<Response<ListContactsReply>, Status> {
-        self.list_contacts(request.into_inner()).await.map(Response::new)
+        let asked = request.into_inner();
+        self.narrowed(&asked.tenant, &asked.team)
+            .await?
+            .list_contacts(asked)
+            .await
+            .map(Response::new)
     }
 
     async fn search(
         &self,
         request: Request<api::SearchContactsRequest>,
     ) -> Result<Response<api::SearchContactsReply>, Status> {
-        self.find_records(request.into_inner()).await.map(Response::new)
+        let asked = request.into_inner();
+        self.narrowed(&asked.tenant, &asked.team)
+            .await?
+            .find_records(asked)
+            .await
+            .map(Response::new)
     }
 
     async fn set_outcome(
@@ -184,7 +194,7 @@ impl Contacts for Api {
         };
         let (as_of, subject) = self.subject(&asked.tenant, asked.consistency, id).await?;
         let visit = self.visit(&asked.tenant, id).await?;
-        let (mut explanation, mut time) = match subject {
+        let (mut explanation, mut time) = match subject.clone() {
             Some((subject, time)) => {
                 let explanation = explain::explanation(subject, only, limit);
                 (self.survey(&asked.tenant, 0, explanation).await?.1, time)
@@ -221,6 +231,13 @@ impl Contacts for Api {
         let mut story = story::of(&core, id, time).await?;
         if let Some(own) = self.caller.limit() {
             core.view(|replica, _| hide_unknown_agents(replica.0.queue(), own, &mut story.events));
+        }
+        if let Some((subject, _)) = &subject {
+            let hide = |view: View<'_>| {
+                view.hide_other_teams(subject, &mut story.events);
+                Ok(())
+            };
+            self.look(&asked.tenant, 0, hide).await?;
         }
         Ok(Response::new(Explanation {
             as_of: Some(as_of),

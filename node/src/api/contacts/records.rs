@@ -1,7 +1,7 @@
 //! The records of ended contacts: searching them, and giving them an outcome.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::{ControlFlow, Range},
     sync::Arc,
     time::Instant,
@@ -41,7 +41,8 @@ use crate::{
         name_if_any,
         paging::{PAGE_BYTES_MAX, Page},
         read::{View, end_reason},
-        tenancy::{SOMEBODY, no_contact},
+        teams::visible::{Visible, shown_agent},
+        tenancy::no_contact,
     },
     background::Foreground,
     cluster::{
@@ -186,6 +187,7 @@ pub(super) struct Wanted {
     ended_utc_ms: Range<u64>,
     /// What has ended before was a former agent's.
     since: ClusterTime,
+    visible: Option<Arc<Visible>>,
 }
 
 fn is_like(wanted: &Name, name: &str) -> bool {
@@ -194,7 +196,11 @@ fn is_like(wanted: &Name, name: &str) -> bool {
 
 impl Wanted {
     /// All records of one caller, with their notes.
-    pub(super) fn of_caller(tenants: BTreeMap<TenantId, String>, caller: WantedCaller) -> Self {
+    pub(super) fn of_caller(
+        tenants: BTreeMap<TenantId, String>,
+        caller: WantedCaller,
+        visible: Option<Arc<Visible>>,
+    ) -> Self {
         Self {
             tenants,
             queue: None,
@@ -207,6 +213,7 @@ impl Wanted {
             numbers: api::CallerNumbers::Shown,
             ended_utc_ms: 0..u64::MAX,
             since: ClusterTime(0),
+            visible,
         }
     }
 
@@ -218,7 +225,14 @@ impl Wanted {
     ) -> Result<Option<api::ContactRecord>, StoreError> {
         let (contact, way) = (&row.contact, &record.way);
         let (outgoing, direction) = (record.outgoing.as_ref(), direction(record.outgoing.as_ref()));
-        let placed_by = outgoing.and_then(|about| about.agent.as_ref());
+        let (visible, teams) = (self.visible.as_deref(), &record.teams);
+        let placer = outgoing.and_then(|about| about.agent.as_ref());
+        let placed_by =
+            placer.map(|agent| shown_agent(visible, Some(agent), teams.of_placer.as_ref()));
+        let agents = || {
+            let talks = way.talks.iter().enumerate();
+            talks.map(|(at, talk)| shown_agent(visible, talk.agent.as_ref(), teams.of_talk(at)))
+        };
         // An agent who has waited for a colleague is no caller.
         let is_wanted = row.reason != EndReason::Consultation
             && row.ended >= self.since
@@ -230,11 +244,12 @@ impl Wanted {
             && self
                 .agent
                 .as_ref()
-                .is_none_or(|agent| way.has_agent(agent.as_str()) || placed_by == Some(agent))
+                .is_none_or(|agent| agents().chain(placed_by).any(|own| own == agent.as_str()))
             && self.direction.is_none_or(|wanted| wanted == direction)
             && self.waited_ms.contains(&contact.wait_and_talk(row.ended).0.0)
             && self.talked_ms.contains(&way.talked().0)
-            && self.caller.as_ref().is_none_or(|wanted| wanted.fits(&contact.caller));
+            && self.caller.as_ref().is_none_or(|wanted| wanted.fits(&contact.caller))
+            && visible.is_none_or(|visible| visible.has_record(&record));
         let Some(tenant) = self.tenants.get(&contact.tenant).filter(|_| is_wanted) else {
             return Ok(None);
         };
@@ -253,7 +268,8 @@ impl Wanted {
             return Ok(None);
         }
         let is_shown = self.numbers == api::CallerNumbers::Shown;
-        let agent = |name: &Option<Name>| name.as_ref().map_or(SOMEBODY, Name::as_str).to_owned();
+        let teams =
+            teams.all().filter(|team| visible.is_none_or(|visible| visible.has_team(Some(team))));
         Ok(Some(api::ContactRecord {
             id: contact.id.to_string(),
             tenant: tenant.clone(),
@@ -261,7 +277,10 @@ impl Wanted {
             ended_utc_ms: record.ended.0,
             channel: contact.channel.to_string(),
             // A colleague's name is no caller's number.
-            caller: if is_shown || outgoing.is_some_and(|about| about.kind == CallKind::Internal) {
+            caller: if outgoing.is_some_and(|about| about.kind == CallKind::Internal) {
+                let callee = contact.caller.expose();
+                visible.map_or(callee, |visible| visible.callee(callee)).to_owned()
+            } else if is_shown {
                 contact.caller.expose().to_owned()
             } else {
                 contact.caller.to_string()
@@ -269,7 +288,8 @@ impl Wanted {
             called: contact.called.to_string(),
             site: record.site.as_ref().map(Name::to_string).unwrap_or_default(),
             queues: way.queues.iter().map(Name::to_string).collect(),
-            agents: way.talks.iter().map(|talk| agent(&talk.agent)).collect(),
+            agents: agents().map(str::to_owned).collect(),
+            teams: teams.collect::<BTreeSet<_>>().into_iter().map(Name::to_string).collect(),
             waited_ms: contact.wait_and_talk(row.ended).0.0,
             talked_ms: way.talked().0,
             billable_s: way.billable_s(),
@@ -277,7 +297,7 @@ impl Wanted {
             outcome: code.map(|code| code.to_string()).unwrap_or_default(),
             direction: direction.to_owned(),
             result: result.unwrap_or_default().to_owned(),
-            placed_by: placed_by.map(Name::to_string).unwrap_or_default(),
+            placed_by: placed_by.unwrap_or_default().to_owned(),
             has_note: !note.is_empty(),
             note: if is_shown { note } else { String::new() },
         }))
@@ -329,6 +349,7 @@ impl Api {
             numbers: asked.caller_numbers(),
             ended_utc_ms: asked.ended_from_utc_ms..ended_to_ms,
             since: self.own_since()?,
+            visible: self.visible.clone(),
         };
         if wanted.caller.is_some() || wanted.numbers == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;

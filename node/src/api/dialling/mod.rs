@@ -127,10 +127,14 @@ impl Dialling for Api {
         let agent = name_if_any("agent", &asked.agent)?;
         let list = |view: View<'_>| {
             let agent = agent.map(|name| find(view, &name).map(|row| row.id)).transpose()?;
-            let own =
-                view.machine.promises().iter().filter(|row| {
-                    row.tenant == view.tenant && (agent.is_none() || row.agent == agent)
-                });
+            let own = view.machine.promises().iter().filter(|row| {
+                let is_seen = match row.agent.and_then(|id| view.machine.queue().agents().get(&id))
+                {
+                    Some(agent) => view.visible.is_none() || view.sees_agent(agent),
+                    None => view.sees_queue(&view.queue_name(row.queue)),
+                };
+                row.tenant == view.tenant && is_seen && (agent.is_none() || row.agent == agent)
+            });
             let shown = own.map(|row| api::Promise {
                 id: row.id.0,
                 due_utc_ms: row.due.0,
@@ -166,6 +170,12 @@ impl Dialling for Api {
         let asked = request.into_inner();
         let list = |view: View<'_>| {
             let own = view.machine.emergency_calls().iter().filter(|row| row.tenant == view.tenant);
+            if view.visible.is_some() {
+                let of_team = own.filter(|row| {
+                    row.origin.agent.as_ref().is_some_and(|it| view.agent_named(it).is_some())
+                });
+                return Ok((of_team.map(emergencies::shown).collect(), Vec::new()));
+            }
             let warnings = Surroundings::of(view.machine, &self.numbers)
                 .of_emergencies(view.machine.queue(), view.tenant);
             Ok((own.map(emergencies::shown).collect::<Vec<_>>(), warnings))

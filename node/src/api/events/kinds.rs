@@ -7,7 +7,7 @@ use tandem_cluster::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 53] = [
+pub(super) const KINDS: [&str; 55] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -61,6 +61,8 @@ pub(super) const KINDS: [&str; 53] = [
     "emergency-ended",
     "outcome-given",
     "contact-erased",
+    "alert-fired",
+    "alert-ended",
 ];
 
 pub(super) fn emergency_kind(call: &EmergencyCall) -> &'static str {
@@ -130,5 +132,7 @@ pub(super) fn kind(what: &What) -> &'static str {
         What::Emergency(call) => emergency_kind(call),
         What::OutcomeGiven { .. } => "outcome-given",
         What::ContactErased { .. } => "contact-erased",
+        What::AlertFired(_) => "alert-fired",
+        What::AlertEnded { .. } => "alert-ended",
     }
 }

@@ -1,6 +1,7 @@
 //! Records of the feed as the API says them.
 
 use tandem_cluster::{
+    alerts::Alert,
     feed::{Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing, Thing, What},
     ids::ContactId,
     outgoing::{About, PromiseStep, emergency::EmergencyCall},
@@ -423,6 +424,17 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             outcome: or_empty(code),
             ..event
         },
+        What::AlertFired(alert) => of_alert(&alert, event),
+        What::AlertEnded { alert, lasted } => {
+            let event = of_alert(&alert, event);
+            Event {
+                from: event.to.clone(),
+                to: String::new(),
+                amount: 0,
+                lasted_ms: lasted.0,
+                ..event
+            }
+        }
         What::ContactErased { contact } => Event { contact: contact.to_string(), ..event },
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
@@ -446,6 +458,20 @@ fn outgoing(
         agent: or_empty(agent),
         direction: kind.word().to_owned(),
         reason: result.map(|result| result.word()).unwrap_or_default().to_owned(),
+        ..event
+    }
+}
+
+fn of_alert(alert: &Alert, event: Event) -> Event {
+    let shown = crate::api::alerts::shown(alert);
+    Event {
+        name: shown.rule,
+        reason: shown.measure,
+        to: shown.level,
+        queue: shown.queue,
+        agent: shown.agent,
+        team: shown.team,
+        amount: shown.amount,
         ..event
     }
 }
@@ -520,6 +546,7 @@ fn thing_name(thing: Thing) -> &'static str {
         Thing::Trunk => "trunk",
         Thing::Phone => "phone",
         Thing::Flow => "flow",
+        Thing::Team => "team",
     }
 }
 

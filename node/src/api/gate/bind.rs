@@ -102,7 +102,7 @@ impl Api {
 fn is_bound_to_agent(role: Role) -> bool {
     match role {
         Role::Agent => true,
-        Role::Admin | Role::Engineer | Role::Supervisor | Role::Viewer => false,
+        Role::Admin | Role::Engineer | Role::Supervisor | Role::Viewer | Role::Wallboard => false,
     }
 }
 
@@ -139,13 +139,23 @@ fn relation(machine: &Machine, tenant: TenantId, agent: &Name, id: ContactId) ->
 }
 
 /// A text field of an encoded message, as its decoder will find it.
-fn text_of(mut message: &[u8], number: u32) -> Result<String, Status> {
-    let mut text = String::new();
+fn text_of(message: &[u8], number: u32) -> Result<String, Status> {
+    Ok(texts_of(message, number)?.pop().unwrap_or_default())
+}
+
+/// Each value that an encoded message has in a text field.
+pub(super) fn texts_of(mut message: &[u8], number: u32) -> Result<Vec<String>, Status> {
+    let mut texts = Vec::new();
     let mut read = || {
         while message.has_remaining() {
             let (tag, wire) = encoding::decode_key(&mut message)?;
             if tag == number {
-                encoding::string::merge(wire, &mut text, &mut message, DecodeContext::default())?;
+                encoding::string::merge_repeated(
+                    wire,
+                    &mut texts,
+                    &mut message,
+                    DecodeContext::default(),
+                )?;
             } else {
                 encoding::skip_field(wire, tag, &mut message, DecodeContext::default())?;
             }
@@ -155,7 +165,7 @@ fn text_of(mut message: &[u8], number: u32) -> Result<String, Status> {
     read().map_err(|error| {
         Status::invalid_argument(format!("the request cannot be read: {error}"))
     })?;
-    Ok(text)
+    Ok(texts)
 }
 
 /// A message as gRPC sends it: not compressed, behind its length.

@@ -5,10 +5,11 @@
 
 pub(crate) mod bind;
 pub(crate) mod grpc;
+mod purview;
 pub(crate) mod services;
 
 use std::{
-    net::IpAddr,
+    net::{IpAddr, Ipv4Addr},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -25,7 +26,10 @@ use tandem_numbers::Reader;
 use tandem_proto::api::v1::access::Scope;
 use tonic::Status;
 
-use super::{Api, events::Streams, live::Live, reason::too_often, webhooks};
+use super::{
+    Api, alerts, events::Streams, live::Live, reason::too_often, saved_reports,
+    teams::roster::Rosters, webhooks,
+};
 use crate::{
     access::{
         Caller, is_token,
@@ -66,6 +70,8 @@ pub(crate) struct Gate {
     pub(super) outbound: outbound::Client,
     pub(super) streams: Streams,
     pub(super) live: Live,
+    pub(super) rosters: Rosters,
+    pub(super) sendings: Rate<TenantId>,
     pub(super) passwords: Passwords,
     pub(super) attempts: Attempts,
     pub(super) relying: Relying,
@@ -92,6 +98,8 @@ enum Lack {
     Role,
     /// They are limited to one tenant.
     WholeCluster,
+    /// They are limited to teams or queues.
+    WholeTenant,
     Right(Right),
 }
 
@@ -126,6 +134,8 @@ impl Gate {
             outbound,
             streams: Streams::default(),
             live: Live::default(),
+            rosters: Rosters::default(),
+            sendings: saved_reports::rate(),
             passwords: Passwords::default(),
             attempts: Attempts::default(),
             refusals: Refusals::default(),
@@ -141,9 +151,11 @@ impl Gate {
             tokio::join!(
                 own.refusals.keep(core()),
                 own.streaming.keep(core()),
-                own.live.keep(core()),
+                own.live.keep(core(), &own.rosters),
                 own.live.watch_relays(core(), own.membership.config()),
-                webhooks::keep(&own, core())
+                webhooks::keep(&own, core()),
+                alerts::keep(&own, core()),
+                saved_reports::keep(&own, core())
             );
         });
         gate
@@ -153,7 +165,8 @@ impl Gate {
     pub(crate) async fn admit(self: Arc<Self>, arrival: Arrival) -> Result<Api, Status> {
         let Arrival { rule, headers, certificate, source, patience } = arrival;
         let source = source.to_canonical();
-        let mut api = Api { gate: self, rule, caller: Caller::nobody(), source, patience };
+        let mut api =
+            Api { gate: self, rule, caller: Caller::nobody(), source, patience, visible: None };
         if rule.is_open() {
             return Ok(api);
         }
@@ -176,6 +189,21 @@ impl Gate {
         };
         api.check_rate()?;
         api.check_rule()?;
+        Ok(api)
+    }
+
+    /// A call that this node makes by itself, with what somebody may see.
+    pub(super) async fn call_for(
+        self: &Arc<Self>,
+        caller: Caller,
+        path: &str,
+        tenant: TenantId,
+    ) -> Result<Api, Status> {
+        let (gate, source) = (Arc::clone(self), Ipv4Addr::UNSPECIFIED.into());
+        let mut api =
+            Api { gate, rule: rule_of(path)?, caller, source, patience: None, visible: None };
+        api.check_rule()?;
+        api.see_anew(tenant).await?;
         Ok(api)
     }
 
@@ -264,6 +292,10 @@ impl Api {
             Scope::Tenant | Scope::Self_ => true,
             Scope::Cluster | Scope::Unspecified => self.caller.limit().is_none(),
         };
+        let is_of_all_teams = rule.access.scope() != Scope::Self_ && rule.access.purview.is_none();
+        if is_of_all_teams && self.caller.purview().is_some() {
+            return Some(Lack::WholeTenant);
+        }
         if !is_in_scope {
             return Some(Lack::WholeCluster);
         }
@@ -289,6 +321,12 @@ impl Api {
                     "{name} is about the whole cluster, and {who} is limited to one tenant"
                 );
                 Err(self.deny(Refused::OtherTenant, text))
+            }
+            Some(Lack::WholeTenant) => {
+                let text = format!(
+                    "{name} is about all teams and queues, and {who} is limited to some of them"
+                );
+                Err(self.deny(Refused::OtherTeam, text))
             }
             Some(Lack::Right(right)) => self.require(right),
         }

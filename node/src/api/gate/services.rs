@@ -50,7 +50,7 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
 
 impl Api {
     /// Answers the call, as gRPC.
-    pub(crate) async fn answer(self, body: Body) -> Response<Body> {
+    pub(crate) async fn answer(mut self, body: Body) -> Response<Body> {
         let body = match self.bound(body).await {
             Ok(body) => body,
             Err(status) => return status.into_http(),
@@ -66,7 +66,7 @@ impl Api {
         }
     }
 
-    async fn bound(&self, body: Body) -> Result<Body, Status> {
+    async fn bound(&mut self, body: Body) -> Result<Body, Status> {
         let limit = match self.rule.access.scope() {
             Scope::Tenant => self.caller.limit(),
             // These name no tenant, or admit nobody who is limited to one.
@@ -93,6 +93,7 @@ impl Api {
         }
         if let Some(tenant) = limit {
             message = self.bind(tenant, message).await?;
+            self.keep_to_purview(tenant, &message).await?;
         }
         Ok(Body::new(Full::new(framed(&message))))
     }
@@ -117,6 +118,7 @@ impl Api {
         }
         let Ok(response) = services! {
             agents_server::AgentsServer,
+            alerts_server::AlertsServer,
             audit_server::AuditServer,
             calendars_server::CalendarsServer,
             callers_server::CallersServer,
@@ -131,11 +133,13 @@ impl Api {
             events_server::EventsServer,
             flows_server::FlowsServer,
             hosts_server::HostsServer,
+            mail_server::MailServer,
             phones_server::PhonesServer,
             prompts_server::PromptsServer,
             queues_server::QueuesServer,
             rebalance_server::RebalanceServer,
             recordings_server::RecordingsServer,
+            saved_reports_server::SavedReportsServer,
             sessions_server::SessionsServer,
             settings_server::SettingsServer,
             sign_on_server::SignOnServer,
@@ -143,6 +147,7 @@ impl Api {
             skills_server::SkillsServer,
             statistics_server::StatisticsServer,
             storages_server::StoragesServer,
+            teams_server::TeamsServer,
             tenants_server::TenantsServer,
             tokens_server::TokensServer,
             trunks_server::TrunksServer,

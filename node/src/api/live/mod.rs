@@ -2,16 +2,15 @@
 //! differs from the last picture that it got. A slow reader so skips pictures, and holds up nobody.
 
 mod picture;
+mod reader;
+mod tenant;
 mod troubles;
 
 use std::{collections::BTreeSet, pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{Stream, stream};
 use parking_lot::Mutex;
-use tandem_cluster::{
-    ids::{NodeId, TenantId},
-    node::NodeState,
-};
+use tandem_cluster::{ids::NodeId, node::NodeState};
 use tandem_proto::api::v1 as api;
 use tokio::{
     sync::{Notify, watch},
@@ -19,8 +18,8 @@ use tokio::{
 };
 use tonic::{Request, Response, Status};
 
-use self::picture::{Picture, TREND_EVERY_MS, TenantPicture};
-use super::Api;
+use self::{picture::Picture, reader::Reader, tenant::TREND_EVERY_MS};
+use super::{Api, teams::roster::Rosters};
 use crate::{
     cluster::{consensus::Core, status::takes_calls},
     node_config::Config,
@@ -52,6 +51,8 @@ pub(super) fn is_cut_off(core: &Core) -> bool {
 pub(super) struct Live {
     pictures: watch::Sender<Arc<Picture>>,
     first_reader: Notify,
+    /// Each reader who sees only some teams or queues holds it. Pictures have a roster while there is one.
+    narrowed_readers: Arc<()>,
     /// The nodes whose relay does not answer.
     without_relay: Mutex<BTreeSet<NodeId>>,
 }
@@ -77,14 +78,17 @@ impl Live {
     }
 
     /// Takes pictures for ever. Without a reader it takes only those that the trends need.
-    pub(super) async fn keep(&self, core: Arc<Core>) {
+    pub(super) async fn keep(&self, core: Arc<Core>, rosters: &Rosters) {
         let mut ticks = ticks::every(TICK);
         loop {
             ticks.tick().await;
             let (before, began) = (Arc::clone(&self.pictures.borrow()), Instant::now());
             let without_relay = self.without_relay.lock().clone();
-            self.pictures
-                .send_replace(Arc::new(Picture::take(&core, &before, &without_relay).await));
+            let mut picture = Picture::take(&core, &before, &without_relay).await;
+            if Arc::strong_count(&self.narrowed_readers) > 1 {
+                picture.roster = Some(rosters.current(&core).await);
+            }
+            self.pictures.send_replace(Arc::new(picture));
             let apart = APART_MAX.min(began.elapsed() * APART_TIMES);
             if apart > TICK {
                 ticks.reset_at(began + apart);
@@ -110,70 +114,22 @@ impl Center for Api {
         request: Request<api::WatchCenterRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let asked = request.into_inner();
-        let reader = Reader {
-            tenant: self.tenant(&asked.tenant).await?,
-            wants_all_queues: asked.all_queues,
-            sees_cluster: self.caller.limit().is_none(),
-            node: self.membership.config().node.name.clone(),
-            last: None,
-        };
+        let narrowing = self.read_narrowing(&asked.tenant, &asked.team, &asked.queues).await?;
+        let reader = Reader::new(self, self.tenant(&asked.tenant).await?, &asked, narrowing);
         let (place, pictures) =
             (self.streams.place(self.caller.limit())?, self.live.pictures.subscribe());
+        let held = (place, reader.is_narrowed().then(|| Arc::clone(&self.live.narrowed_readers)));
         self.live.first_reader.notify_one();
         let updates =
-            stream::unfold((reader, pictures, place), async |(mut reader, mut pictures, place)| {
-                pictures.changed().await.ok()?;
-                let picture = Arc::clone(&pictures.borrow_and_update());
-                Some((Ok(reader.update(picture)), (reader, pictures, place)))
+            stream::unfold((reader, pictures, held), async |(mut reader, mut pictures, held)| {
+                loop {
+                    pictures.changed().await.ok()?;
+                    let picture = Arc::clone(&pictures.borrow_and_update());
+                    if let Some(update) = reader.update(picture) {
+                        return Some((Ok(update), (reader, pictures, held)));
+                    }
+                }
             });
         Ok(Response::new(Box::pin(updates)))
-    }
-}
-
-struct Reader {
-    tenant: TenantId,
-    wants_all_queues: bool,
-    sees_cluster: bool,
-    node: String,
-    last: Option<Arc<Picture>>,
-}
-
-impl Reader {
-    fn update(&mut self, picture: Arc<Picture>) -> api::CenterUpdate {
-        let (last, nothing) = (self.last.replace(Arc::clone(&picture)), TenantPicture::default());
-        let before = last.as_ref().map(|last| last.tenants.get(&self.tenant).unwrap_or(&nothing));
-        let now = picture.tenants.get(&self.tenant).unwrap_or(&nothing);
-        let [old, new] = [before.unwrap_or(&nothing), now]
-            .map(|own| if self.wants_all_queues { &own.queues } else { &own.worst });
-        let find = |among: &[Arc<api::Load>], load: &api::Load| {
-            among.binary_search_by(|other| other.queue.cmp(&load.queue))
-        };
-        let changed =
-            new.iter().filter(|load| find(old, load).ok().and_then(|at| old.get(at)) != Some(load));
-        let last_point = before.and_then(|before| before.trend.back());
-        let new_points =
-            now.trend.iter().rev().take_while(|point| Some(*point) != last_point).count();
-        let has_cluster_changed = last.as_ref().is_none_or(|last| last.cluster != picture.cluster);
-        api::CenterUpdate {
-            as_of: Some(picture.as_of),
-            utc_ms: picture.utc_ms,
-            node: self.node.clone(),
-            cut_off: picture.is_cut_off,
-            is_snapshot: last.is_none(),
-            totals: before
-                .is_none_or(|before| before.totals != now.totals)
-                .then(|| now.totals.clone()),
-            queues: changed.map(|load| api::Load::clone(load)).collect(),
-            gone_queues: old
-                .iter()
-                .filter(|load| find(new, load).is_err())
-                .map(|load| load.queue.clone())
-                .collect(),
-            trend: now.trend.iter().skip(now.trend.len() - new_points).copied().collect(),
-            cluster: (self.sees_cluster && has_cluster_changed).then(|| picture.cluster.clone()),
-            away_sites: if self.sees_cluster { picture.away_sites.clone() } else { Vec::new() },
-            attention: now.attention.clone(),
-            all_trunks_fail: picture.all_trunks_fail,
-        }
     }
 }

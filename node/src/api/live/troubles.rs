@@ -4,20 +4,18 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use tandem_cluster::{
     calls::trunk::{Health, Registration},
-    ids::{ContactId, TenantId},
+    ids::{AgentId, ContactId, TenantId},
     machine::Machine,
     outgoing::emergency::EmergencyKind,
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::{entity::Contact, time::ClusterTime, trunk::Trunk};
+use tandem_routing::{entity::Contact, name::Name, time::ClusterTime, trunk::Trunk};
 
 use crate::api::{
     paging::{Cursor, Look},
     read::View,
+    teams::visible::Visible,
 };
-
-/// Calls of one tenant that a reader is told of.
-const ATTENTION_MAX: usize = 20;
 
 /// The most urgent comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,12 +25,31 @@ enum Need {
     Hold,
 }
 
+/// A call that needs a supervisor, and what decides who may see it.
+#[derive(Debug, Clone)]
+pub(super) struct Call {
+    pub(super) shown: api::Attention,
+    /// `None` for an emergency call.
+    queue: Option<Name>,
+    agent: Option<AgentId>,
+    team: Option<Name>,
+}
+
+impl Call {
+    pub(super) fn is_in(&self, visible: &Visible) -> bool {
+        match &self.queue {
+            Some(queue) => visible.has_contact(&[queue], &[self.team.as_ref()]),
+            None => self.agent.is_some_and(|agent| visible.agents.contains(&agent)),
+        }
+    }
+}
+
 /// Gathers the calls that need a supervisor.
 #[derive(Debug, Default)]
 pub(super) struct Attention {
     monitorings: Cursor<ContactId>,
     holds_seen: usize,
-    found: BTreeMap<TenantId, Vec<(Need, api::Attention)>>,
+    found: BTreeMap<TenantId, Vec<(Need, Call)>>,
 }
 
 impl Attention {
@@ -55,7 +72,19 @@ impl Attention {
                 queue: own.queue_name(row.queue),
                 for_ms: view.now.since(since).0,
             };
-            found.entry(row.tenant).or_default().push((need, shown));
+            let state = view.machine.queue();
+            let agent = row
+                .agent()
+                .and_then(|id| state.agents().get(&id))
+                .filter(|it| it.tenant == row.tenant);
+            let queue = state.queues().get(&row.queue).map(|queue| queue.name.clone());
+            let call = Call {
+                shown,
+                queue,
+                agent: agent.map(|it| it.id),
+                team: agent.and_then(|it| state.team_of(it)),
+            };
+            found.entry(row.tenant).or_default().push((need, call));
         };
         let has_all_requests = self.monitorings.each(look, view.machine.monitorings(), |row| {
             if let Some(since) = row.help
@@ -87,15 +116,21 @@ impl Attention {
                 queue: String::new(),
                 for_ms: utc_ms.saturating_sub(call.began.0),
             };
-            found.entry(call.tenant).or_default().push((Need::Emergency, shown));
+            let agent = call
+                .origin
+                .agent
+                .as_ref()
+                .and_then(|it| view.machine.queue().agent_named(call.tenant, it));
+            let noted = Call { shown, queue: None, agent: agent.map(|row| row.id), team: None };
+            found.entry(call.tenant).or_default().push((Need::Emergency, noted));
         }
         true
     }
 
-    pub(super) fn by_tenant(self) -> impl Iterator<Item = (TenantId, Vec<api::Attention>)> {
+    pub(super) fn by_tenant(self) -> impl Iterator<Item = (TenantId, Vec<Call>)> {
         self.found.into_iter().map(|(tenant, mut calls)| {
-            calls.sort_by_key(|(need, call)| (*need, Reverse(call.for_ms)));
-            (tenant, calls.into_iter().take(ATTENTION_MAX).map(|(_, call)| call).collect())
+            calls.sort_by_key(|(need, call)| (*need, Reverse(call.shown.for_ms)));
+            (tenant, calls.into_iter().map(|(_, call)| call).collect())
         })
     }
 }

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     ops::{ControlFlow, Range},
+    sync::Arc,
     time::Instant,
 };
 
@@ -28,6 +29,7 @@ use crate::{
         name_if_any,
         paging::{Cursor, Look, Page},
         read::View,
+        teams::visible::Visible,
     },
     cluster::storage::{
         Store, catalog,
@@ -49,20 +51,26 @@ struct Wanted {
     caller: Option<WantedCaller>,
     length_ms: Range<u64>,
     only_held: bool,
+    visible: Option<Arc<Visible>>,
 }
 
 impl Wanted {
-    fn fits(&self, Made { about, scenes, length, .. }: &Made, entry: &Entry) -> bool {
+    fn fits(&self, made @ Made { about, scenes, length, .. }: &Made, entry: &Entry) -> bool {
         let is_like =
             |wanted: &Name, name: &Name| wanted.as_str().eq_ignore_ascii_case(name.as_str());
         let has = |fits: &dyn Fn(&Scene) -> bool| scenes.iter().any(|(_, scene)| fits(scene));
+        let visible = self.visible.as_deref();
         about.tenant == self.tenant
+            && visible.is_none_or(|visible| visible.has_recording(made))
             && self.utc_ms.contains(&about.began.0)
             && (entry.is_held || !self.only_held)
             && self.length_ms.contains(&length.0)
             && self.caller.as_ref().is_none_or(|wanted| wanted.fits(&about.caller))
             && self.agent.as_ref().is_none_or(|wanted| {
-                has(&|scene| matches!(scene, Scene::Agent(Some(agent)) if is_like(wanted, agent)))
+                has(&|scene| {
+                    shown::agent(scene, visible)
+                        .is_some_and(|agent| agent.eq_ignore_ascii_case(wanted.as_str()))
+                })
             })
             && self.queue.as_ref().is_none_or(|wanted| {
                 is_like(wanted, &about.queue)
@@ -146,6 +154,7 @@ impl Api {
             caller: self.wanted_caller(&asked.tenant, &asked.caller, matching).await?,
             length_ms: range_ms(asked.length),
             only_held: asked.held,
+            visible: self.visible.clone(),
         };
         if wanted.caller.is_some() {
             self.require(Right::CallerNumbers)?;
@@ -176,10 +185,7 @@ impl Api {
         };
         let ((found, next), incomplete) = self.read_history(search).await?;
         let show = |view: View<'_>| {
-            Ok(found
-                .iter()
-                .map(|(made, entry)| shown::recording(view.machine, made, entry))
-                .collect())
+            Ok(found.iter().map(|(made, entry)| shown::recording(view, made, entry)).collect())
         };
         let (_, recordings) = self.look(&asked.tenant, 0, show).await?;
         let next_page_token = next.map(|unread| unread.to_string()).unwrap_or_default();

@@ -64,10 +64,12 @@ impl Api {
         let show = |view: View<'_>| {
             let made =
                 made.filter(|made| made.about.tenant == view.tenant && !entry.is_expired(now, utc));
+            let made =
+                made.filter(|made| view.visible.is_none_or(|visible| visible.has_recording(made)));
             let made = made.ok_or_else(|| Status::not_found(format!("there is no recording of {id}; `tandem recording list` shows those that are kept")))?;
             Ok(Found {
                 tenant: view.tenant,
-                shown: shown::recording(view.machine, &made, &entry),
+                shown: shown::recording(view, &made, &entry),
                 made,
                 entry,
             })
@@ -106,7 +108,12 @@ impl Recordings for Api {
         &self,
         request: Request<api::ListRecordingsRequest>,
     ) -> Result<Response<api::ListRecordingsReply>, Status> {
-        self.find_recordings(request.into_inner()).await.map(Response::new)
+        let asked = request.into_inner();
+        self.narrowed(&asked.tenant, &asked.team)
+            .await?
+            .find_recordings(asked)
+            .await
+            .map(Response::new)
     }
 
     async fn show(

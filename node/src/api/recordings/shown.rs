@@ -9,9 +9,11 @@ use tandem_cluster::{
     },
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::name::Name;
 
-use crate::api::tenancy::SOMEBODY;
+use crate::api::{
+    read::View,
+    teams::visible::{Visible, shown_agent},
+};
 
 /// Stands for the name of a storage that was removed with its recordings.
 const FORGOTTEN: &str = "(forgotten)";
@@ -24,7 +26,16 @@ pub(super) fn sites(machine: &Machine, nodes: &[NodeId]) -> Vec<String> {
     nodes.iter().filter_map(site).collect()
 }
 
-fn marks(made: &Made, entry: &Entry) -> Vec<api::RecordingMark> {
+/// How the agent of a scene is shown, if it has one.
+pub(super) fn agent<'a>(scene: &'a Scene, visible: Option<&Visible>) -> Option<&'a str> {
+    match scene {
+        Scene::Agent(agent) => Some(shown_agent(visible, agent.as_ref(), None)),
+        Scene::Member { agent, team } => Some(shown_agent(visible, Some(agent), Some(team))),
+        Scene::Hold | Scene::Queue(_) | Scene::Outside | Scene::Flow => None,
+    }
+}
+
+fn marks(made: &Made, entry: &Entry, visible: Option<&Visible>) -> Vec<api::RecordingMark> {
     let mark = |kind: &str, Stretch { from, to }, name: &str| api::RecordingMark {
         kind: kind.to_owned(),
         from_ms: from.0,
@@ -34,7 +45,9 @@ fn marks(made: &Made, entry: &Entry) -> Vec<api::RecordingMark> {
     let ends = made.scenes.iter().skip(1).map(|(at, _)| *at).chain([made.length]);
     let scenes = made.scenes.iter().zip(ends).map(|((from, scene), to)| {
         let (kind, name) = match scene {
-            Scene::Agent(agent) => ("agent", agent.as_ref().map_or(SOMEBODY, Name::as_str)),
+            Scene::Agent(_) | Scene::Member { .. } => {
+                ("agent", agent(scene, visible).unwrap_or_default())
+            }
             Scene::Queue(queue) => ("queue", queue.as_str()),
             Scene::Hold => ("hold", ""),
             Scene::Outside => ("outside", ""),
@@ -52,7 +65,11 @@ fn marks(made: &Made, entry: &Entry) -> Vec<api::RecordingMark> {
     marks
 }
 
-pub(super) fn recording(machine: &Machine, made: &Made, entry: &Entry) -> api::Recording {
+pub(super) fn recording(
+    View { machine, visible, .. }: View<'_>,
+    made: &Made,
+    entry: &Entry,
+) -> api::Recording {
     let (about, live) = (&made.about, machine.recordings().get(&made.about.contact));
     let (state, copies) = match (&entry.stored, live) {
         _ if entry.is_erased() => ("erased", Vec::new()),
@@ -60,7 +77,7 @@ pub(super) fn recording(machine: &Machine, made: &Made, entry: &Entry) -> api::R
         (None, Some(row)) if !row.is_ended() => ("recording", row.keepers.clone()),
         (None, row) => ("storing", row.map(|row| row.keepers.clone()).unwrap_or_default()),
     };
-    let (marks, mut agents) = (marks(made, entry), Vec::new());
+    let (marks, mut agents) = (marks(made, entry, visible), Vec::new());
     for mark in marks.iter().filter(|mark| mark.kind == "agent") {
         if !agents.contains(&mark.name) {
             agents.push(mark.name.clone());

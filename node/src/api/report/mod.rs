@@ -3,11 +3,12 @@
 //! It reads the sums of whole days where a period has them, and quarters for the rest. The running quarter comes from the
 //! state.
 
-mod periods;
+pub(super) mod periods;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     ops::{ControlFlow, Range},
+    sync::Arc,
     time::Instant,
 };
 
@@ -16,6 +17,7 @@ use tandem_cluster::{
     figures::{
         Blocks,
         block::{self, Grain, Place, Subject, Sums, Unreadable},
+        teams::Member,
     },
     ids::TenantId,
     outgoing::OutgoingSums,
@@ -34,6 +36,7 @@ use super::{
     paging::{PAGE_ROWS_MAX, Page},
     read::View,
     statistics::{agent_sums, queue_sums, site_sums},
+    teams::visible::Visible,
 };
 use crate::{
     access::notes::Refused,
@@ -48,6 +51,7 @@ use crate::{
 enum Naming {
     Own,
     ByTenant(BTreeMap<TenantId, String>),
+    ByTeam,
     Together,
 }
 
@@ -57,7 +61,10 @@ struct Reading {
     /// `None`: all.
     tenant: Option<TenantId>,
     name: Option<Name>,
+    /// Without the teams below it.
+    team: Option<Name>,
     naming: Naming,
+    visible: Option<Arc<Visible>>,
     by: By,
     zone: TimeZone,
     utc_ms: Range<u64>,
@@ -67,33 +74,61 @@ struct Reading {
     open: Option<(Place, Blocks)>,
 }
 
-/// The rows of a page, each with the beginning of its period, and where the next page begins.
-type Found<T> = (Vec<(u64, String, T)>, Option<u64>);
+/// The sums of one thing in one period.
+struct Row<T> {
+    start_utc_ms: u64,
+    name: String,
+    teams: BTreeSet<String>,
+    sums: T,
+}
+
+/// The rows of a page, and where the next page begins.
+type Found<T> = (Vec<Row<T>>, Option<u64>);
 
 impl Api {
-    pub(super) async fn add_up(
-        &self,
-        asked: api::ReportRequest,
-    ) -> Result<api::IntervalsReply, Status> {
-        let subject = match asked.subject.as_str() {
+    /// What a report is about. Some figures cannot be told apart by team or by queue.
+    pub(super) fn subject_of_report(&self, word: &str, team: &str) -> Result<Subject, Status> {
+        let subject = match word {
             "" | "queue" | "tenant" => Subject::Queue,
-            "agent" => Subject::Agent,
+            "agent" | "team" => Subject::Agent,
             "number" => Subject::Number,
             "outgoing-queue" => Subject::QueuesCalls,
             "outgoing-agent" => Subject::AgentsCalls,
             "site" if self.caller.limit().is_some() => {
-                return Err(self.deny(
-                    Refused::OtherTenant,
-                    "sites belong to the cluster, and this credential is limited to one tenant",
-                ));
+                let text =
+                    "sites belong to the cluster, and this credential is limited to one tenant";
+                return Err(self.deny(Refused::OtherTenant, text));
             }
             "site" => Subject::Site,
             _ => {
                 return Err(Status::invalid_argument(
-                    "subject must be queue, site, agent, number, tenant, outgoing-queue or outgoing-agent",
+                    "subject must be queue, site, agent, team, number, tenant, outgoing-queue or outgoing-agent",
                 ));
             }
         };
+        let is_of_all_teams = matches!(word, "site" | "number" | "tenant");
+        match self.caller.purview() {
+            Some(_) if is_of_all_teams => Err(self.deny(
+                Refused::OtherTeam,
+                format!("a {word}'s figures cover all teams and queues, and this credential is limited to some"),
+            )),
+            Some(purview) if purview.teams.is_empty() && is_of_agents(subject) => Err(self.deny(
+                Refused::OtherTeam,
+                "an agent's figures cover all of their queues, and this credential is limited to some; ask for the queues",
+            )),
+            _ if is_of_all_teams && !team.is_empty() => {
+                Err(Status::invalid_argument(format!("a {word}'s figures cover all teams; leave the team out")))
+            }
+            _ => Ok(subject),
+        }
+    }
+
+    pub(super) async fn add_up(
+        &self,
+        asked: api::ReportRequest,
+    ) -> Result<api::IntervalsReply, Status> {
+        let subject = self.subject_of_report(&asked.subject, &asked.team)?;
+        let visible = self.narrowed(&asked.tenant, &asked.team).await?.visible;
         let of_tenants = asked.subject == "tenant";
         let name = match subject {
             _ if of_tenants && !asked.name.is_empty() => {
@@ -122,6 +157,7 @@ impl Api {
             let naming = match (asked.together, of_tenants) {
                 (true, _) => Naming::Together,
                 (false, true) => Naming::ByTenant(tenant_names(machine)),
+                (false, false) if asked.subject == "team" => Naming::ByTeam,
                 (false, false) => Naming::Own,
             };
             let is_of_all = subject == Subject::Site || of_tenants && asked.tenant.is_empty();
@@ -135,8 +171,20 @@ impl Api {
         let (as_of, (tenant, naming, open, has_backlog)) =
             self.look(&asked.tenant, asked.consistency, look).await?;
         let (utc_ms, asked_from_ms) = (utc_ms[0]..utc_ms[1], asked.from_utc_ms);
-        let reading =
-            Reading { subject, tenant, name, naming, by, zone, utc_ms, asked_from_ms, open };
+        let (name, team) = if asked.subject == "team" { (None, name) } else { (name, None) };
+        let reading = Reading {
+            subject,
+            tenant,
+            name,
+            team,
+            naming,
+            visible,
+            by,
+            zone,
+            utc_ms,
+            asked_from_ms,
+            open,
+        };
         let (reply, has_gap) = self.read_history(move |store| reading.page(store, now_ms)).await?;
         let reply =
             reply.map_err(|error| Status::data_loss(format!("{error}; ask another node")))?;
@@ -152,6 +200,10 @@ impl Api {
         self.look(&asked.tenant, api::Consistency::Local.into(), complete).await?;
         Ok(reply)
     }
+}
+
+const fn is_of_agents(subject: Subject) -> bool {
+    matches!(subject, Subject::Agent | Subject::AgentsCalls)
 }
 
 fn outgoing_sums(sums: &OutgoingSums) -> api::OutgoingInterval {
@@ -178,7 +230,7 @@ fn as_intervals(reply: &mut api::IntervalsReply, view: View<'_>, now_ms: u64) {
     reply.sites.iter_mut().for_each(|row| row.start_ms = start_ms(row.start_utc_ms));
     let state = view.machine.queue();
     for row in &mut reply.agents {
-        let agent = row.agent.parse().ok().and_then(|name| state.agent_named(view.tenant, &name));
+        let agent = row.agent.parse().ok().and_then(|name| view.agent_named(&name));
         let site = agent.and_then(|agent| state.sites().get(&agent.site));
         (row.start_ms, row.site) = (
             start_ms(row.start_utc_ms),
@@ -195,10 +247,14 @@ impl Reading {
     ) -> Result<Result<api::IntervalsReply, Unreadable>, StoreError> {
         let (mut reply, mut read) = (api::IntervalsReply::default(), Ok(()));
         macro_rules! fill {
-            ($list:ident, $row:ident, $name:ident, $sums:ident) => {{
+            ($list:ident, $row:ident, $name:ident, $sums:ident $(, $team:ident)?) => {{
                 let (rows, next) = self.rows(store, now_ms, &mut read)?;
-                let row =
-                    |(start_utc_ms, $name, sums)| api::$row { start_utc_ms, $name, ..$sums(&sums) };
+                let row = |row: Row<_>| api::$row {
+                    start_utc_ms: row.start_utc_ms,
+                    $name: row.name,
+                    $($team: Vec::from_iter(row.teams).join(" "),)?
+                    ..$sums(&row.sums)
+                };
                 reply.$list = rows.into_iter().map(row).collect();
                 next
             }};
@@ -209,7 +265,7 @@ impl Reading {
                 fill!(outgoing, OutgoingInterval, name, outgoing_sums)
             }
             Subject::Site => fill!(sites, SiteInterval, site, site_sums),
-            Subject::Agent => fill!(agents, AgentInterval, agent, agent_sums),
+            Subject::Agent => fill!(agents, AgentInterval, agent, agent_sums, team),
         };
         reply.next_page_token = next.map(|at| at.to_string()).unwrap_or_default();
         Ok(read.map(|()| reply))
@@ -229,18 +285,23 @@ impl Reading {
                 return Ok((rows, Some(from)));
             }
             let stretch = period.start.max(from)..period.end.min(self.utc_ms.end);
-            let mut totals = Totals::<T>::new();
+            let (mut totals, mut teams) = (Totals::<T>::new(), BTreeSet::new());
             self.each_block(store, stretch.clone(), now_ms, |block| {
                 *read = read.and(block::read(
                     block,
                     |tenant, name| self.wants(tenant, name),
                     |tenant, name, sums| {
                         totals.add(TenantId::CLUSTER, self.called(tenant, name), sums);
+                        if !Member::read(name).team.is_empty() && !teams.contains(name) {
+                            teams.insert(name.to_owned());
+                        }
                     },
                 ));
             })?;
             let begins = if self.by == By::All { self.asked_from_ms } else { period.start };
-            rows.extend(totals.into_rows().map(|(_, name, sums)| (begins, name, sums)));
+            rows.extend(
+                totals.into_rows().map(|(_, name, sums)| self.row(begins, name, &teams, sums)),
+            );
             from = stretch.end;
         }
         Ok((rows, None))
@@ -306,15 +367,48 @@ impl Reading {
     }
 
     fn wants(&self, tenant: TenantId, name: &str) -> bool {
+        let member = Member::read(name);
         self.tenant.is_none_or(|own| own == tenant)
-            && self.name.as_ref().is_none_or(|own| own.as_str() == name)
+            && self.name.as_ref().is_none_or(|own| own.as_str() == member.agent)
+            && self.team.as_ref().is_none_or(|own| own.as_str() == member.team)
+            && self.visible.as_ref().is_none_or(|visible| {
+                if is_of_agents(self.subject) {
+                    visible.has_team(member.team.parse().ok().as_ref())
+                } else {
+                    visible.has_queue(name)
+                }
+            })
     }
 
     fn called<'a>(&'a self, tenant: TenantId, name: &'a str) -> &'a str {
         match &self.naming {
-            Naming::Own => name,
+            Naming::Own => Member::read(name).agent,
+            Naming::ByTeam => Member::read(name).team,
             Naming::ByTenant(names) => names.get(&tenant).map_or("", String::as_str),
             Naming::Together => "",
         }
+    }
+
+    /// `members` are the names of the period's entries that have a team.
+    fn row<T>(
+        &self,
+        start_utc_ms: u64,
+        name: String,
+        members: &BTreeSet<String>,
+        sums: T,
+    ) -> Row<T> {
+        let (name, teams) = match self.naming {
+            Naming::ByTeam => (String::new(), BTreeSet::from([name])),
+            Naming::Own => {
+                let own = members.range(format!("{name}/")..).map(|member| Member::read(member));
+                let teams = own
+                    .take_while(|member| member.agent == name)
+                    .map(|member| member.team.to_owned())
+                    .collect();
+                (name, teams)
+            }
+            Naming::ByTenant(_) | Naming::Together => (name, BTreeSet::new()),
+        };
+        Row { start_utc_ms, name, teams, sums }
     }
 }

@@ -9,7 +9,7 @@ use tonic::Status;
 const HOUR_MS: i64 = 3_600_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum By {
+pub(in crate::api) enum By {
     Quarter,
     Hour,
     Day,
@@ -19,7 +19,7 @@ pub(super) enum By {
 }
 
 impl By {
-    pub(super) fn read(word: &str) -> Result<Self, Status> {
+    pub(in crate::api) fn read(word: &str) -> Result<Self, Status> {
         Ok(match word {
             "quarter" => Self::Quarter,
             "hour" => Self::Hour,
@@ -36,7 +36,7 @@ impl By {
     }
 
     /// The period that a time is in; `None` for a time beyond the calendar.
-    pub(super) fn period_at(self, zone: &TimeZone, utc_ms: u64) -> Option<Range<u64>> {
+    pub(in crate::api) fn period_at(self, zone: &TimeZone, utc_ms: u64) -> Option<Range<u64>> {
         let at = Timestamp::from_millisecond(utc_ms.try_into().ok()?).ok()?;
         let date = zone.to_datetime(at).date();
         let (first, length) = match self {

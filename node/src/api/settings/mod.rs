@@ -209,10 +209,14 @@ fn spec_asked(asked: &api::ChangeSettingsRequest) -> Result<SettingsSpec, Status
     let changes = asked.changes.iter().map(change).collect::<Result<_, _>>()?;
     let if_missing = match (asked.create, kind) {
         (false, _) => IfMissing::Refuse,
-        (true, Kind::Tenant | Kind::Trunk | Kind::Phone | Kind::Flow) => IfMissing::Create,
+        (true, Kind::Tenant | Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team) => {
+            IfMissing::Create
+        }
         (true, _) => {
-            let text =
-                format!("create is for tenants, trunks and phones, not for kind {}", asked.kind);
+            let text = format!(
+                "create is for tenants, trunks, phones, flows and teams, not for kind {}",
+                asked.kind
+            );
             return Err(Status::invalid_argument(text));
         }
     };

@@ -161,6 +161,6 @@ impl Log {
 
     pub(crate) fn view(&self, tenant: &str) -> View<'_> {
         let now = ClusterTime(self.time);
-        View { machine: &self.machine, now, tenant: self.tenant(tenant) }
+        View { machine: &self.machine, now, tenant: self.tenant(tenant), visible: None }
     }
 }

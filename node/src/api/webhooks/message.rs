@@ -40,7 +40,7 @@ const HEADER_BYTES_MAX: usize = 8 * 1024;
 
 /// A body, and the id that stays the same when it is sent again.
 #[derive(Debug)]
-pub(super) struct Message {
+pub(in crate::api) struct Message {
     id: String,
     body: Bytes,
 }
@@ -80,11 +80,16 @@ impl Message {
         let body = json!({"type": kind, "timestamp": format!("{happened:.3}"), "data": {"events": events}});
         Self { id, body: body.to_string().into() }
     }
+
+    pub(in crate::api) fn of_report(id: String, due: Timestamp, data: &serde_json::Value) -> Self {
+        let body = json!({"type": "tandem.report", "timestamp": format!("{due:.3}"), "data": data});
+        Self { id, body: body.to_string().into() }
+    }
 }
 
 /// Why a message was not acknowledged.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum NotTaken {
+pub(in crate::api) enum NotTaken {
     #[error(transparent)]
     Failed(#[from] Failure),
     #[error("it answered {0}")]
@@ -100,7 +105,7 @@ pub(super) enum NotTaken {
 }
 
 /// A receiver, and the connection to it.
-pub(super) struct Endpoint {
+pub(in crate::api) struct Endpoint {
     client: Client,
     url: String,
     /// Each key, with the Unix time in seconds until which it signs.
@@ -111,7 +116,7 @@ pub(super) struct Endpoint {
 }
 
 impl Endpoint {
-    pub(super) fn new(gate: &Gate, machine: &Machine, row: &Webhook) -> Self {
+    pub(in crate::api) fn new(gate: &Gate, machine: &Machine, row: &Webhook) -> Self {
         let context = SecretKind::Webhook.context(row.tenant, row.name.as_str());
         let old = row.old_secret.iter().map(|(sealed, until)| (sealed, until.0 / 1_000));
         let keys = [(&row.secret, u64::MAX)].into_iter().chain(old);
@@ -135,7 +140,7 @@ impl Endpoint {
         sent.unwrap_or(Err(Failure::TimedOut.into())).map_err(|why| why.to_string())
     }
 
-    pub(super) async fn send(&mut self, message: &Message) -> Result<(), NotTaken> {
+    pub(in crate::api) async fn send(&mut self, message: &Message) -> Result<(), NotTaken> {
         let sent = tokio::time::timeout(ANSWER_WITHIN, self.exchange(message)).await;
         let sent = sent.unwrap_or(Err(Failure::TimedOut.into()));
         WEBHOOK_REQUESTS.count(&[if sent.is_ok() { "acknowledged" } else { "failed" }]);

@@ -1,7 +1,7 @@
 //! `Webhooks`: endpoints that are sent the events. A webhook is a position in the feed, and no queue of its own.
 
 mod emergency;
-mod message;
+pub(super) mod message;
 mod pace;
 mod sender;
 

@@ -32,19 +32,13 @@ const QUEUES: usize = 1_000;
 const CONSOLES: usize = 200;
 const CONTACT_EVERY: Duration = Duration::from_millis(10);
 const TALK: Duration = Duration::from_secs(10);
-const PAIRS: usize = 7;
+pub(crate) const PAIRS: usize = 7;
 /// Contacts of one measurement.
 const CONTACTS: usize = 1_200;
 
 pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let plan = Plan {
-        timing: Timing::BETWEEN_CITIES,
-        ..Plan::three_sites(dir.path(), programs, 94).with_web()
-    };
-    let mut cluster = LocalCluster::prepare(plan)?;
-    cluster.found().await?;
-    staff(&cluster).await?;
+    let mut cluster = large_center(dir.path(), programs).await?;
     let (leader, mut talks) = (cluster.leader().await?, JoinSet::new());
     let client = Client::sign_in(&cluster, leader).await?;
     measure(&cluster, leader, &mut talks).await?;
@@ -143,6 +137,15 @@ pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     (0..3).try_for_each(|site| cluster.kill_site(site))
 }
 
+pub(crate) async fn large_center(dir: &Path, programs: &Path) -> Result<LocalCluster> {
+    let plan =
+        Plan { timing: Timing::BETWEEN_CITIES, ..Plan::three_sites(dir, programs, 94).with_web() };
+    let mut cluster = LocalCluster::prepare(plan)?;
+    cluster.found().await?;
+    staff(&cluster).await?;
+    Ok(cluster)
+}
+
 /// Each agent serves three queues.
 async fn staff(cluster: &LocalCluster) -> Result<()> {
     let queues: Vec<_> =
@@ -170,7 +173,7 @@ async fn staff(cluster: &LocalCluster) -> Result<()> {
 }
 
 /// The median and the 99th percentile of a contact's admission in milliseconds, and the node's share of a core in percent.
-async fn measure(
+pub(crate) async fn measure(
     cluster: &LocalCluster,
     node: usize,
     talks: &mut JoinSet<Result<()>>,

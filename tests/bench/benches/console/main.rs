@@ -3,6 +3,7 @@
 //!
 //! What is measured are the programs in the folder that `TANDEM_PROGRAMS` names.
 
+mod alerts;
 mod history;
 mod live;
 
@@ -49,6 +50,9 @@ fn measure(arguments: &Arguments) -> Result<()> {
     report.say(&machine());
     if arguments.wants("live") {
         runtime.block_on(live::run(&mut report, &programs)).context("live")?;
+    }
+    if arguments.wants("alerts") {
+        runtime.block_on(alerts::run(&mut report, &programs)).context("alerts")?;
     }
     if arguments.wants("history") {
         runtime.block_on(history::run(&mut report, &programs)).context("history")?;

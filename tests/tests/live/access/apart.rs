@@ -48,7 +48,7 @@ fn furnish(lab: &Lab, tenant: &str) -> Vec<String> {
 }
 
 /// The answers to every call that reads, without a filter, and the whole history of events.
-async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, String)> {
+pub(super) async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, String)> {
     let (web, mut answers) = (lab.cluster.web(1, None).unwrap(), Vec::new());
     for (name, method) in calls() {
         if method.is_server_streaming() && name != "Events/Watch" {

@@ -40,11 +40,15 @@ fn credentials(lab: &Lab) -> Vec<Credential> {
     let revoked = token(lab, "gone --role admin");
     operator(lab, "token revoke gone");
     let mut all = vec![stranger(String::new()), stranger(revoked)];
-    for role in [Who::Admin, Who::Engineer, Who::Supervisor, Who::Agent, Who::Viewer] {
+    for role in
+        [Who::Admin, Who::Engineer, Who::Supervisor, Who::Agent, Who::Viewer, Who::Wallboard]
+    {
         for (is_limited, has_rights) in [(false, false), (false, true), (true, false), (true, true)]
         {
             // An engineer has no tenant, and an agent always has one.
-            if role == if is_limited { Who::Engineer } else { Who::Agent } {
+            // So has a wallboard, which gets no personal data.
+            let is_unfit_wallboard = role == Who::Wallboard && (!is_limited || has_rights);
+            if is_unfit_wallboard || role == if is_limited { Who::Engineer } else { Who::Agent } {
                 continue;
             }
             let mut words = format!("t{} --role {}", all.len(), role.as_str_name().to_lowercase());
@@ -70,7 +74,9 @@ fn access_of(method: &MethodDescriptor) -> Access {
 fn expected(access: &Access, credential: &Credential, request: &Value) -> Verdict {
     let Some(role) = credential.role else { return Verdict::Unknown };
     let lists = |who| access.roles().any(|listed| listed == who);
-    let has_role = role == Who::Admin || lists(role) || role != Who::Agent && lists(Who::Viewer);
+    let has_role = role == Who::Admin
+        || lists(role)
+        || !matches!(role, Who::Agent | Who::Wallboard) && lists(Who::Viewer);
     let leaves_tenant = access.scope() == Scope::Cluster || request["tenant"] == "bolt";
     let is_refused = !has_role
         || credential.is_limited && leaves_tenant

@@ -1,5 +1,6 @@
 //! Who may do what, who has done what, and the API as JSON.
 
+mod alerts;
 mod apart;
 mod audit;
 mod matrix;
@@ -7,6 +8,7 @@ mod outside;
 mod people;
 mod programs;
 pub(crate) mod sign_on;
+mod teams;
 
 use std::{
     io::Write,

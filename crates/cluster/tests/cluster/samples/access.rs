@@ -29,8 +29,13 @@ fn access_keeps_its_encoding() {
     let samples = &mut Samples::read(FILE);
     let (text, tenant, digest) = (str::to_owned, TENANT, TokenDigest::of("tandem_x"));
     let (user, next) = (|| (tenant, text("amy")), At { index: 7, position: 2 });
-    let grant =
-        Grant { role: Role::Agent, tenant, agent: Some(name("amy")), rights: Right::ALL.into() };
+    let grant = Grant {
+        role: Role::Agent,
+        tenant,
+        agent: Some(name("amy")),
+        rights: Right::ALL.into(),
+        purview: None,
+    };
     let author = Author::signed_on(tenant, "amy", "4711");
     let factor = Some(SecondFactor { secret: sealed(), used_step: 9 });
     let token =

@@ -94,6 +94,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::RemoveTrunk { .. } => "queue.remove_trunk",
             QueueCommand::RemovePhone { .. } => "queue.remove_phone",
             QueueCommand::RemoveFlow { .. } => "queue.remove_flow",
+            // Its sample is in `teams`.
+            QueueCommand::RemoveTeam { .. } => "queue.remove_team",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -143,6 +145,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::LegPaused(_) => "leg_paused",
         Command::Outgoing(_) => "outgoing",
         Command::Merge(_) => "merge",
+        // And these in `teams`.
+        Command::Alert(_) => "alert",
+        Command::SavedReport(_) => "saved_report",
     }
 }
 

@@ -195,6 +195,7 @@ fn the_history_keeps_its_encoding() {
         site: Some(name("lon")),
         way: way(),
         outgoing: None,
+        teams: <_>::default(),
     });
     let ended = EndedContact { contact, reason: EndReason::CallerHungUp, ended: TIME, record };
     let kept = Samples::read("history-since-10.hex")

@@ -20,6 +20,7 @@ mod prompts;
 pub(crate) mod recording;
 mod records;
 mod storage;
+mod teams;
 mod trunks;
 mod visits;
 
@@ -171,7 +172,11 @@ fn outcomes_since_5() -> Vec<(&'static str, Outcome)> {
 #[test]
 fn extras_keep_their_encoding() {
     for kind in Kind::ALL {
-        let file = if kind.since() < 6 { "extras-1.hex" } else { "extras-1-since-6.hex" };
+        let file = match kind.since() {
+            ..6 => "extras-1.hex",
+            6..23 => "extras-1-since-6.hex",
+            23.. => "extras-1-since-23.hex",
+        };
         let mut samples = Samples::read(file);
         let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());
         let row = Extras { owner: kind.owner(TENANT), kind, name: name("sales"), values };

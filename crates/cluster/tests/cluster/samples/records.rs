@@ -63,6 +63,9 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         // And these in `identities`.
         What::OutcomeGiven { .. } => "outcome_given",
         What::ContactErased { .. } => "contact_erased",
+        // And these in `teams`.
+        What::AlertFired(_) => "alert_fired",
+        What::AlertEnded { .. } => "alert_ended",
     }
 }
 

@@ -107,7 +107,8 @@ impl Judge {
             }
             Command::RemoveTrunk { .. }
             | Command::RemovePhone { .. }
-            | Command::RemoveFlow { .. } => {
+            | Command::RemoveFlow { .. }
+            | Command::RemoveTeam { .. } => {
                 unreachable!("histories have neither: they decide nothing in the queue")
             }
             Command::Accept { offer, contact } => self.connects(*offer, *contact),

@@ -15,7 +15,8 @@ use tandem_routing::{
     },
     settings::{
         self, AgentEntry, CalendarEntry, Change, Edit, Entry, FlowEntry, Kind, NumberEntry,
-        PhoneEntry, QueueEntry, Setting, Shape, SiteEntry, Syntax, TenantEntry, TrunkEntry, Values,
+        PhoneEntry, QueueEntry, Setting, Shape, SiteEntry, Syntax, TeamEntry, TenantEntry,
+        TrunkEntry, Values,
     },
     state::State,
     strategy::Strategy as Asked,
@@ -35,6 +36,7 @@ use crate::center_config::{
 const SITES: &[&str] = &["lon", "2.4"];
 const CALENDARS: &[&str] = &["office", "24.7"];
 const QUEUES: &[&str] = &["sales", "a.b", "+4", "-", "away"];
+const TEAMS: &[&str] = &["north", "4.x"];
 const FLOWS: &[&str] = &["main", "1.5"];
 const AGENTS: &[&str] = &["amy", "true", "x_1.y", "7"];
 const SKILLS: &[&str] = &["french", "german.at", "5", "site"];
@@ -90,6 +92,7 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
         Shape::Name(Some(Kind::Site)) => word(SITES),
         Shape::Name(Some(Kind::Flow)) => word(FLOWS),
+        Shape::Name(Some(Kind::Team)) => word(TEAMS),
         Shape::Written(Syntax::Prompt) => word(&["welcome", "number-1", "busy"]),
         Shape::Written(Syntax::Language) => word(&["de", "pt-br"]),
         Shape::Written(Syntax::Fingerprint) => Just(settings::Value::Text("0a".repeat(32))).boxed(),
@@ -371,6 +374,7 @@ prop_compose! {
         mut numbers in named(&["8000", "+4420", "x"], number()),
         trunks in named(&["carrier", "1.2"], extras(Kind::Trunk)),
         phones in named(&["desk", "amy", "7"], extras(Kind::Phone)),
+        teams in proptest::collection::vec(extras(Kind::Team), TEAMS.len()),
         steps in proptest::collection::vec(proptest::collection::vec(step(), 0..4), FLOWS.len()),
     ) -> Whole {
         let site = |(site, ((weight, contacts_max), region)): (&&str, ((u16, Option<u32>), Name))| {
@@ -417,9 +421,15 @@ prop_compose! {
         let trunks = trunks.filter(|(_, trunk)| settings::trunk::check(&trunk.extras).is_ok()).collect();
         let phones = phones.into_iter().filter(|(name, extras)| extras.contains_key("site") && !known.contains(name));
         let phones = phones.map(|(name, extras)| (name.clone(), PhoneEntry { name, extras })).collect();
+        let team = |(team, mut extras): (&&str, Values)| {
+            // Only the first team is a parent, so that there is no circle.
+            extras.retain(|key, value| key != "parent" || *team != TEAMS[0] && *value == TEAMS[0].into());
+            (name(team), TeamEntry { name: name(team), extras })
+        };
+        let teams = TEAMS.iter().zip(teams).map(team).collect();
         let flow = |(name, steps): (&&str, Vec<Values>)| flow(name, steps, &there, &calendars);
         let flows = FLOWS.iter().zip(steps).map(flow).collect();
-        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows }
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams }
     }
 }
 

@@ -95,6 +95,7 @@ impl Rows {
             ended: UtcMillis(0),
             is_erased: caller.is_withheld(),
             outgoing: None,
+            teams: <_>::default(),
             site: None,
             way: <_>::default(),
         };

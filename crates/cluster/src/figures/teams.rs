@@ -1,0 +1,176 @@
+//! Agents' figures carry the team that the agent had when they were counted, so a later move changes no report.
+//!
+//! The queue counts an agent's quarter of an hour as a whole. When the agent leaves a team, what was counted so far is
+//! noted for that team, and the rest of the quarter goes to the next.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+use tandem_routing::{
+    entity::AgentInterval,
+    limits::{INTERVAL_MS, INTERVAL_OFF_MS},
+    name::Name,
+    table::Row,
+    time::ClusterTime,
+};
+
+use crate::{
+    ids::{AgentId, TenantId},
+    machine::Machine,
+    rows::rows,
+};
+
+/// An agent in a team, as stored figures name them: `amy/north`, or `amy` without a team. No name has a slash.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Member<'a> {
+    pub agent: &'a str,
+    /// Empty for none.
+    pub team: &'a str,
+}
+
+impl<'a> Member<'a> {
+    #[must_use]
+    pub fn of(agent: &'a Name, team: Option<&'a Name>) -> Self {
+        Self { agent: agent.as_str(), team: team.map_or("", Name::as_str) }
+    }
+
+    #[must_use]
+    pub fn read(name: &'a str) -> Self {
+        let (agent, team) = name.split_once('/').unwrap_or((name, ""));
+        Self { agent, team }
+    }
+}
+
+impl fmt::Display for Member<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.team {
+            "" => f.write_str(self.agent),
+            team => write!(f, "{}/{team}", self.agent),
+        }
+    }
+}
+
+/// The part of an agent's interval that belongs to a team which they have left.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TeamInterval {
+    /// A [`Member`].
+    pub member: String,
+    /// It has the interval's start, the agent and the tenant too.
+    pub sums: AgentInterval,
+}
+
+rows! {
+    TeamInterval by (ClusterTime, AgentId, String):
+        |row| (row.sums.tenant, (row.sums.start, row.sums.agent, row.member.clone())),
+        |(start, agent, member)| start.0.to_be_bytes().into_iter().chain(agent.0.to_be_bytes()).chain(member.bytes());
+}
+
+impl Machine {
+    /// Notes the figures so far of the agents whom the running command has moved or removed.
+    pub(crate) fn follow_teams(&mut self) {
+        let moved = self.queue.moved_agents();
+        if moved.is_empty() {
+            return;
+        }
+        let before = self.queue.agents().changed().filter_map(|(_, before)| before);
+        let known: BTreeMap<_, _> =
+            before.map(|row| ((row.tenant, row.name.clone()), row.id)).collect();
+        let (start, now) = (self.queue.interval(), self.now());
+        for (key @ (tenant, name), team) in &moved {
+            let present = || self.queue.agent_named(*tenant, name).map(|row| row.id);
+            if let Some(agent) = known.get(key).copied().or_else(present) {
+                let sums = self.not_yet_noted(agent, start, now);
+                self.note_for_team(
+                    Member::of(name, team.as_ref()),
+                    AgentInterval { start, agent, tenant: *tenant, ..sums },
+                );
+            }
+        }
+    }
+
+    /// A merge brings figures of the running interval, and their agent may have left that team meanwhile.
+    pub(crate) fn keep_team_of_merged(
+        &mut self,
+        tenant: TenantId,
+        member: Member<'_>,
+        sums: &AgentInterval,
+    ) {
+        let agent =
+            member.agent.parse().ok().and_then(|name| self.queue.agent_named(tenant, &name));
+        if let Some(row) = agent
+            && Member::of(&row.name, self.queue.team_of(row).as_ref()) != member
+        {
+            let (start, agent) = (self.queue.interval(), row.id);
+            self.note_for_team(member, AgentInterval { start, agent, tenant, ..*sums });
+        }
+    }
+
+    fn note_for_team(&mut self, member: Member<'_>, sums: AgentInterval) {
+        let row = TeamInterval { member: member.to_string(), sums };
+        if !sums.is_empty()
+            && self.team_intervals.update(&row.key(), |known| known.sums.add(&sums)).is_none()
+        {
+            self.team_intervals.insert(row);
+        }
+    }
+
+    /// What an agent has done in an interval before `end`, except what is noted for teams that they have left.
+    fn not_yet_noted(&self, id: AgentId, start: ClusterTime, end: ClusterTime) -> AgentInterval {
+        let mut sums = self.queue.agent_intervals().get(&(start, id)).copied().unwrap_or_default();
+        if let Some(agent) = self.queue.agents().get(&id) {
+            if agent.counted.start == start {
+                sums.add(&agent.counted);
+            }
+            *sums.time_in(&agent.work) += self.going_on(agent, start, end);
+        }
+        let noted = self.team_intervals.iter_from(&(start, id, String::new()));
+        for row in noted.take_while(|row| (row.sums.start, row.sums.agent) == (start, id)) {
+            sums.subtract(&row.sums);
+        }
+        sums
+    }
+
+    /// The figures of all agents in an interval before `end`, each under the name of a [`Member`].
+    pub(super) fn agents_by_team(
+        &self,
+        start: ClusterTime,
+        end: ClusterTime,
+    ) -> Vec<(TenantId, String, AgentInterval)> {
+        let state = &self.queue;
+        let rows = || {
+            state
+                .agent_intervals()
+                .iter_from(&(start, AgentId(0)))
+                .take_while(|row| row.start == start)
+        };
+        // All others have nothing in this quarter, and a block leaves those out.
+        let mut ids: Vec<AgentId> =
+            state.agents_counted_in(start).chain(rows().map(|row| row.agent)).collect();
+        ids.sort();
+        ids.dedup();
+        let present = ids.iter().filter_map(|id| state.agents().get(id)).map(|row| {
+            let name = Member::of(&row.name, state.team_of(row).as_ref()).to_string();
+            (row.tenant, name, self.not_yet_noted(row.id, start, end))
+        });
+        let removed = rows().filter(|row| !state.agents().contains(&row.agent));
+        let removed = removed
+            .map(|row| (row.tenant, String::new(), self.not_yet_noted(row.agent, start, end)));
+        let noted = self.team_intervals.iter_from(&(start, AgentId(0), String::new()));
+        let noted = noted.take_while(|row| row.sums.start == start);
+        present
+            .chain(removed)
+            .chain(noted.map(|row| (row.sums.tenant, row.member.clone(), row.sums)))
+            .collect()
+    }
+
+    /// A corrected clock may return to the interval before, so that one stays.
+    pub(super) fn drop_old_team_intervals(&mut self) {
+        let running = self.queue.interval();
+        let is_old =
+            |row: &&TeamInterval| running.since(row.sums.start).0 > INTERVAL_MS + INTERVAL_OFF_MS;
+        for key in self.team_intervals.iter().take_while(is_old).map(Row::key).collect::<Vec<_>>() {
+            self.team_intervals.remove(&key);
+        }
+        self.team_intervals.commit();
+    }
+}

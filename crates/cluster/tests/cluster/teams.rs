@@ -1,0 +1,142 @@
+//! Figures and records keep the team that an agent had at the time.
+
+use std::collections::BTreeMap;
+
+use tandem_cluster::{
+    command::{Command, LegEnd, Outcome},
+    figures::block::{self, Grain, Place, Subject},
+    history::EndedContact,
+};
+use tandem_routing::{
+    command::{Command as QueueCommand, Readiness},
+    entity::AgentInterval,
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec},
+    time::UtcMillis,
+};
+
+use crate::common::{GROUP, Sim, TENANT, keep, name};
+
+const START_MS: u64 = 1_800_000_000_000;
+
+fn set(kind: Kind, thing: &str, key: &str, value: &str) -> Command {
+    let changes = vec![Change { key: key.into(), edit: Edit::Set(value.into()) }];
+    let if_missing = if kind == Kind::Team { IfMissing::Create } else { IfMissing::Refuse };
+    let spec = Box::new(SettingsSpec { kind, name: name(thing), changes, if_missing });
+    Command::Queue(QueueCommand::ChangeSettings { tenant: TENANT, spec })
+}
+
+/// A cluster in which only amy is at work, and its history.
+struct Center {
+    sim: Sim,
+    history: BTreeMap<Vec<u8>, Vec<u8>>,
+}
+
+impl Center {
+    fn new() -> Self {
+        let mut center = Self { sim: Sim::center(), history: BTreeMap::new() };
+        center.sim.queue(QueueCommand::SetWall { utc: UtcMillis(START_MS) }).unwrap();
+        for agent in ["bob", "cy"] {
+            center.sim.queue(QueueCommand::LogOut { tenant: TENANT, agent: name(agent) }).unwrap();
+        }
+        for team in ["north", "south"] {
+            center.propose(set(Kind::Team, team, "display_name", team)).unwrap();
+        }
+        center.propose(set(Kind::Agent, "amy", "team", "north")).unwrap();
+        center
+    }
+
+    fn propose(&mut self, command: Command) -> Outcome {
+        let outcome = self.sim.propose(1, command);
+        keep(&mut self.history, &self.sim.last.history);
+        outcome
+    }
+
+    /// The time that each member has spent at work, by the stored figures.
+    fn at_work_ms(&self) -> BTreeMap<String, u64> {
+        let [from, to] = [0, u64::MAX]
+            .map(|at| Place::first(Subject::Agent, Grain::Quarter, UtcMillis(at)).key(GROUP));
+        let mut found = BTreeMap::new();
+        for (_, block) in self.history.range(from..to) {
+            let add = |_, member: &str, sums: &AgentInterval| {
+                *found.entry(member.to_owned()).or_default() += sums.available.0 + sums.not_ready.0;
+            };
+            block::read(block, |_, member| member.starts_with("amy"), add).unwrap();
+        }
+        found
+    }
+}
+
+// Goal: every millisecond counts once, for the team that the agent had then, whenever they move. What is stored never changes.
+#[test]
+fn time_stays_with_the_team_of_its_moment() {
+    let mut dice = tandem_seed::Dice::new(tandem_seed::seed());
+    let (mut center, mut team, mut wanted) = (Center::new(), "north", BTreeMap::new());
+    for _ in 0..200 {
+        let passed_ms = dice.range(1..400_000);
+        center.sim.time += passed_ms;
+        *wanted.entry(format!("amy/{team}")).or_default() += passed_ms;
+        let command = match dice.range(0..4) {
+            0 => Command::Queue(QueueCommand::SetReadiness {
+                tenant: TENANT,
+                agent: name("amy"),
+                to: Readiness::Ready,
+            }),
+            1 => Command::Queue(QueueCommand::SetReadiness {
+                tenant: TENANT,
+                agent: name("amy"),
+                to: Readiness::NotReady(None),
+            }),
+            drawn => {
+                team = if drawn == 2 { "north" } else { "south" };
+                set(Kind::Agent, "amy", "team", team)
+            }
+        };
+        let before = center.history.clone();
+        center.propose(command).unwrap();
+        assert!(before.iter().all(|(key, value)| center.history.get(key) == Some(value)));
+    }
+    assert_eq!(center.sim.reloaded().digest(), center.sim.digest());
+    center
+        .propose(Command::Queue(QueueCommand::LogOut { tenant: TENANT, agent: name("amy") }))
+        .unwrap();
+    for _ in 0..3 {
+        center.sim.time += Grain::Quarter.ms();
+        center.propose(Command::ExpireDue).unwrap();
+    }
+    assert_eq!(center.at_work_ms(), wanted);
+}
+
+// Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.
+#[test]
+fn a_record_keeps_its_team() {
+    let mut center = Center::new();
+    let leg = center.sim.call(1);
+    center.sim.answer("amy").unwrap();
+    center.propose(Command::LegEnded(center.sim.fact(leg, LegEnd::PeerHungUp))).unwrap();
+    center.propose(set(Kind::Agent, "amy", "team", "south")).unwrap();
+    let records = center.history.values().filter_map(|row| EndedContact::read(row)?.record);
+    assert_eq!(
+        records.map(|record| record.teams.of_talks).collect::<Vec<_>>(),
+        [[Some(name("north"))]]
+    );
+}
+
+// Goal: no agent or team is left with a team that is gone, and no team lies below itself.
+#[test]
+fn teams_stay_a_tree() {
+    let mut center = Center::new();
+    let remove =
+        |team| Command::Queue(QueueCommand::RemoveTeam { tenant: TENANT, team: name(team) });
+    center.propose(set(Kind::Team, "north", "parent", "south")).unwrap();
+    for refused in [
+        set(Kind::Team, "south", "parent", "north"),
+        set(Kind::Team, "south", "parent", "south"),
+        set(Kind::Agent, "amy", "team", "west"),
+        remove("north"),
+        remove("south"),
+    ] {
+        assert!(center.propose(refused.clone()).is_err(), "{refused:?}");
+    }
+    center.propose(set(Kind::Agent, "amy", "team", "south")).unwrap();
+    center.propose(remove("north")).unwrap();
+}

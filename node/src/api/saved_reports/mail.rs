@@ -1,0 +1,353 @@
+//! `Mail`: the SMTP server of the cluster, and the sending of one mail through it.
+
+use std::{net::IpAddr, time::Duration};
+
+use lettre::{
+    Address, AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor,
+    message::{Attachment, Mailbox, MultiPart, SinglePart, header},
+    transport::smtp::{
+        authentication::Credentials,
+        client::{Certificate, Tls, TlsParameters},
+        extension::ClientId,
+    },
+};
+use tandem_cluster::{
+    ids::TenantId,
+    saved_reports::{MailSecurity, MailServer, SavedReportCommand},
+    seal,
+};
+use tandem_proto::api::v1 as api;
+use tonic::{Request, Response, Status};
+
+use super::{Answer, sender::Failure};
+use crate::{
+    access::random_text,
+    api::{Api, access::one_of, gate::Gate, narrow, telephony::secrets::check_password},
+    rpc::mail_server::Mail,
+};
+
+/// Time for the mail server to take one mail. It may check it for so long (RFC 5321 section 4.5.3.2.6).
+/// At the limit: it is sent again later.
+const MAIL_WITHIN: Duration = Duration::from_secs(600);
+/// An address of mail, in bytes (RFC 5321 section 4.5.3.1.3).
+const ADDRESS_BYTES_MAX: usize = 254;
+/// Domains to which mail is limited.
+/// At the limit: refused.
+const DOMAINS_MAX: usize = 100;
+const NO_SERVER: &str = "the cluster has no mail server; an administrator sets it in the console, or by `tandem mail set`";
+
+/// Reads `amy@example.net` or `Amy <amy@example.net>`.
+fn mailbox(text: &str) -> Result<Mailbox, Status> {
+    if text.len() > ADDRESS_BYTES_MAX {
+        return Err(Status::invalid_argument(format!(
+            "an address has at most {ADDRESS_BYTES_MAX} bytes"
+        )));
+    }
+    let read = text.trim().parse().ok().filter(|_| !text.contains(char::is_control));
+    let read = read.and_then(|Mailbox { name, email }| {
+        Some(Mailbox::new(name, Address::new(email.user(), in_ascii(email.domain())?).ok()?))
+    });
+    read.ok_or_else(|| {
+        Status::invalid_argument(format!(
+            "{text:?} is no address of mail; write one, as amy@example.net"
+        ))
+    })
+}
+
+/// A domain in small letters, and as servers without SMTPUTF8 need it (RFC 5890).
+fn in_ascii(domain: &str) -> Option<String> {
+    if domain.is_ascii() {
+        Some(domain.to_lowercase())
+    } else {
+        url::Host::parse(domain).ok().map(|host| host.to_string())
+    }
+}
+
+pub(super) fn address(text: &str) -> Result<Address, Status> {
+    mailbox(text).map(|mailbox| mailbox.email)
+}
+
+pub(super) fn check_recipient(server: Option<&MailServer>, to: &str) -> Result<(), Status> {
+    let domains = &server.ok_or_else(|| Status::failed_precondition(NO_SERVER))?.domains;
+    if domains.is_empty() || domains.contains(address(to)?.domain()) {
+        return Ok(());
+    }
+    Err(Status::failed_precondition(format!(
+        "the mail server takes no mail for the domain of {to}; an administrator can add it"
+    )))
+}
+
+/// What a mail says.
+#[derive(Debug, Clone)]
+pub(super) struct Letter {
+    /// What stands before the @ of its Message-ID.
+    pub(super) id: String,
+    pub(super) subject: String,
+    pub(super) text: String,
+    /// The name and the text of a CSV file.
+    pub(super) file: Option<(String, String)>,
+}
+
+/// A mail server, with all that it takes to reach it.
+#[derive(Clone)]
+pub(super) struct Post {
+    transport: AsyncSmtpTransport<Tokio1Executor>,
+    from: Mailbox,
+}
+
+impl Post {
+    /// It reads the certificates of authorities from the disk.
+    pub(super) fn new(gate: &Gate, server: Option<&MailServer>) -> Result<Self, String> {
+        let server = server.ok_or(NO_SERVER)?;
+        let from = mailbox(&server.from).map_err(|status| status.message().to_owned())?;
+        let parameters = || {
+            let mut tls = TlsParameters::builder(server.host.clone());
+            if let Some(file) = &gate.membership.config().ask.ca_file {
+                let pem = std::fs::read(file)
+                    .map_err(|error| format!("[ask] ca_file cannot be read: {error}"))?;
+                tls = tls.add_root_certificate(
+                    Certificate::from_pem(&pem).map_err(|error| error.to_string())?,
+                );
+            }
+            tls.build_rustls().map_err(|error| error.to_string())
+        };
+        let tls = match server.security {
+            MailSecurity::StartTls => Tls::Required(parameters()?),
+            MailSecurity::Tls => Tls::Wrapper(parameters()?),
+            MailSecurity::None => Tls::None,
+        };
+        let mut transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(&server.host)
+            .port(server.port)
+            .tls(tls)
+            .hello_name(ClientId::Domain(from.email.domain().to_owned()));
+        if let Some(sealed) = &server.password {
+            let password = seal::open(&gate.key, &MailServer::password_context(), sealed)
+                .map_err(|it| it.to_string())?;
+            transport = transport.credentials(Credentials::new(
+                server.user.clone(),
+                String::from_utf8_lossy(&password).into(),
+            ));
+        }
+        Ok(Self { transport: transport.build(), from })
+    }
+
+    /// Each recipient gets a mail of their own, so that one who is refused holds up no other.
+    pub(super) async fn send(&self, letter: &Letter, to: &str) -> Result<(), Failure> {
+        let lasting = |text: String| Failure::lasting(format!("{to}: {text}"));
+        let head = Message::builder()
+            .from(self.from.clone())
+            .to(mailbox(to).map_err(|status| lasting(status.message().to_owned()))?)
+            .subject(&letter.subject)
+            .message_id(Some(format!("<{}@{}>", letter.id, self.from.email.domain())))
+            // Nobody's absence notice should answer it (RFC 3834).
+            .raw_header(header::HeaderValue::new(
+                header::HeaderName::new_from_ascii_str("Auto-Submitted"),
+                "auto-generated".to_owned(),
+            ));
+        let text = SinglePart::plain(letter.text.clone());
+        let message = match letter.file.clone() {
+            None => head.singlepart(text),
+            Some((name, csv)) => {
+                let kind = header::ContentType::parse("text/csv; charset=utf-8")
+                    .map_err(|it| lasting(it.to_string()))?;
+                head.multipart(
+                    MultiPart::mixed()
+                        .singlepart(text)
+                        .singlepart(Attachment::new(name).body(csv, kind)),
+                )
+            }
+        };
+        let sent = self.transport.send(message.map_err(|error| lasting(error.to_string()))?);
+        let error = match tokio::time::timeout(MAIL_WITHIN, sent).await {
+            Ok(Ok(_)) => return Ok(()),
+            Ok(Err(error)) => error,
+            Err(_) => {
+                return Err(Failure::of_server(
+                    "the mail server has not answered in time; check its port and its security",
+                ));
+            }
+        };
+        match error.status().map(u16::from) {
+            // These are about the session or the sign-in, which an administrator can put right (RFC 4954 section 6).
+            Some(421 | 454 | 530 | 534 | 535 | 538) => {
+                Err(Failure::of_server(format!("the mail server has refused the session: {error}")))
+            }
+            // Servers say 554 when they do not relay for this host, and 5.4.5 when the sender's daily quota is used up.
+            Some(code)
+                if !error.is_permanent() || code == 554 || error.to_string().contains("5.4.5") =>
+            {
+                Err(Failure::passing(format!(
+                    "{to}: the mail server has refused it for now: {error}"
+                )))
+            }
+            Some(_) => Err(lasting(format!("the mail server has refused it: {error}"))),
+            None if error.is_client() && !to.is_ascii() => {
+                Err(lasting(format!("the mail server cannot take this address: {error}")))
+            }
+            None => Err(Failure::of_server(format!(
+                "the mail server cannot be used: {error}; check its host, port and security, and add a private authority to [ask] ca_file"
+            ))),
+        }
+    }
+}
+
+#[tonic::async_trait]
+impl Mail for Api {
+    async fn show(&self, request: Request<api::ShowMailRequest>) -> Answer<api::ShowMailReply> {
+        let (as_of, row) = self
+            .read(request.get_ref().consistency, |machine| machine.mail_server().cloned())
+            .await?;
+        let server = row.map(|row| api::MailServer {
+            host: row.host,
+            port: row.port.into(),
+            security: row.security.word().to_owned(),
+            user: row.user,
+            from: row.from,
+            domains: row.domains.into_iter().collect(),
+        });
+        Ok(Response::new(api::ShowMailReply { as_of: Some(as_of), server }))
+    }
+
+    async fn set(&self, request: Request<api::SetMailRequest>) -> Answer<api::MailChangedReply> {
+        let asked = request.into_inner();
+        let mut server = read_server(
+            asked.server.ok_or_else(|| Status::invalid_argument("server is missing"))?,
+        )?;
+        let same = |old: &MailServer| (&old.host, &old.user) == (&server.host, &server.user);
+        let (_, is_known) = self
+            .read(api::Consistency::Linearizable.into(), |it| it.mail_server().is_some_and(same))
+            .await?;
+        match (server.user.is_empty(), asked.password.is_empty()) {
+            (true, false) => {
+                return Err(Status::invalid_argument(
+                    "a password needs a user; give both, or neither",
+                ));
+            }
+            (false, true) if !is_known => {
+                return Err(Status::invalid_argument(
+                    "give the password of this user at this host",
+                ));
+            }
+            (false, false) => {
+                check_password(&asked.password)?;
+                server.password =
+                    Some(self.seal(&MailServer::password_context(), asked.password.as_bytes())?);
+            }
+            (_, true) => {}
+        }
+        self.propose(SavedReportCommand::SetMailServer(Some(server)).into(), asked.idempotency_key)
+            .await?;
+        Ok(Response::new(api::MailChangedReply {}))
+    }
+
+    async fn remove(
+        &self,
+        request: Request<api::RemoveMailRequest>,
+    ) -> Answer<api::MailChangedReply> {
+        self.propose(
+            SavedReportCommand::SetMailServer(None).into(),
+            request.into_inner().idempotency_key,
+        )
+        .await?;
+        Ok(Response::new(api::MailChangedReply {}))
+    }
+
+    async fn test(&self, request: Request<api::TestMailRequest>) -> Answer<api::MailChangedReply> {
+        let to = address(&request.get_ref().to)?.to_string();
+        let (_, server) = self
+            .read(api::Consistency::Linearizable.into(), |it| it.mail_server().cloned())
+            .await?;
+        check_recipient(server.as_ref(), &to)?;
+        let letter = Letter {
+            id: format!("test.{}", random_text()),
+            subject: "A test from Tandem".to_owned(),
+            text: format!("Node {} can send mail.\n", self.membership.config().node.name),
+            file: None,
+        };
+        let gate = std::sync::Arc::clone(&self.gate);
+        let send = async move {
+            Post::new(&gate, server.as_ref())?.send(&letter, &to).await.map_err(|it| it.text)
+        };
+        self.send_by_hand(TenantId::CLUSTER, async {
+            super::sender::aside(send).await.map_err(|it| it.text)?
+        })
+        .await?;
+        Ok(Response::new(api::MailChangedReply {}))
+    }
+}
+
+fn read_server(given: api::MailServer) -> Result<MailServer, Status> {
+    let invalid = |text: &str| Err(Status::invalid_argument(text));
+    let security = match given.security.as_str() {
+        "" => MailSecurity::StartTls,
+        word => one_of("security", word, &MailSecurity::ALL, MailSecurity::word)?,
+    };
+    let is_name = |text: &str| {
+        let is_fit = |sign: char| sign.is_alphanumeric() || "-._".contains(sign);
+        (1..=ADDRESS_BYTES_MAX).contains(&text.len()) && text.chars().all(is_fit)
+    };
+    let (host, ip) = (given.host.to_lowercase(), given.host.parse::<IpAddr>().ok());
+    if ip.is_none() && !is_name(&host) {
+        return invalid(
+            "the host must be a name or an address, as smtp.example.net; give the port by itself",
+        );
+    }
+    if given.user.len() > ADDRESS_BYTES_MAX || given.user.contains(char::is_control) {
+        return invalid("the user must be one line of at most 254 bytes");
+    }
+    let is_this_machine = host == "localhost" || ip.is_some_and(|ip| ip.is_loopback());
+    if security == MailSecurity::None && !given.user.is_empty() && !is_this_machine {
+        return invalid(
+            "a password is never sent without TLS; choose starttls or tls, or leave the user out",
+        );
+    }
+    if given.domains.len() > DOMAINS_MAX || !given.domains.iter().all(|domain| is_name(domain)) {
+        return invalid("give at most 100 domains, each as example.net");
+    }
+    let port = match (narrow("port", given.port)?, security) {
+        (0, MailSecurity::StartTls) => 587,
+        (0, MailSecurity::Tls) => 465,
+        (0, MailSecurity::None) => 25,
+        (port, _) => port,
+    };
+    mailbox(&given.from)?;
+    let domains = given
+        .domains
+        .iter()
+        .map(|domain| in_ascii(domain).unwrap_or_else(|| domain.clone()))
+        .collect();
+    Ok(MailServer {
+        host,
+        port,
+        security,
+        user: given.user,
+        password: None,
+        from: given.from.trim().to_owned(),
+        domains,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: an address is read as people write it, and nothing in it can become another header.
+    #[test]
+    fn addresses_are_read() {
+        for (text, read) in [
+            (" Sue <Sue@Example.NET>", "Sue@example.net"),
+            ("sue@müller.example", "sue@xn--mller-kva.example"),
+        ] {
+            assert_eq!(address(text).unwrap().to_string(), read);
+        }
+        for text in [
+            "",
+            "sue",
+            "sue@",
+            "sue@example.net, bob@example.net",
+            "sue@example.net\r\nBcc: bob@example.net",
+        ] {
+            assert!(address(text).is_err(), "{text:?}");
+        }
+    }
+}
