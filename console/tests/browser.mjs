@@ -14,6 +14,7 @@ const PATIENCE_MS = 90_000;
 export const PAGES = [
   ...[
     "center",
+    "board",
     "wallboard",
     "rebalance",
     "queues",
@@ -21,16 +22,18 @@ export const PAGES = [
     "contacts",
     "contacts?tab=ended",
     "contacts?tab=recordings",
+    "alerts",
     "reports",
+    "reports?tab=saved",
     "desk",
     "cluster",
     "drills",
     "account",
   ],
-  ...["settings", "flows", "prompts", "sheet", "callers", "webhooks", "document", "history"].map(
+  ...["settings", "flows", "prompts", "sheet", "callers", "webhooks", "mail", "document", "history"].map(
     (tab) => `configuration?tab=${tab}`,
   ),
-  ...["number", "agent", "calendar", "trunk", "tenant"].flatMap((kind) => [
+  ...["number", "agent", "team", "calendar", "trunk", "tenant"].flatMap((kind) => [
     `configuration?kind=${kind}`,
     `configuration?kind=${kind}&new=yes`,
   ]),

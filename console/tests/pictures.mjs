@@ -1,5 +1,5 @@
 // Saves a picture of every page, in both colours and two widths, into the current folder. It is for looking at, beside
-// `cargo xtask demo --stay`: CONSOLE=https://127.0.1.1:7443 PASSWORD=… node console/tests/pictures.mjs [PAGE…]
+// `tandem demo`: CONSOLE=https://127.60.2.1:7443 PASSWORD=… [WHO=sam] [LOCALE=de] node console/tests/pictures.mjs [PAGE…]
 
 import { PAGES, Person, run } from "./browser.mjs";
 
@@ -11,7 +11,7 @@ const LOOKS = [
 ];
 
 await run(async () => {
-  const ada = await Person.signIn("ada");
+  const ada = await Person.signIn(process.env.WHO ?? "ada", { locale: process.env.LOCALE ?? "en-GB" });
   for (const address of process.argv.length > 2 ? process.argv.slice(2) : PAGES) {
     await ada.open(address);
     for (const [colorScheme, width, height] of LOOKS) {

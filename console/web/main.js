@@ -9,21 +9,23 @@ import { dateAndTime, timeOfDay } from "./lib/format.js";
 import { displayNames, forgetDisplayNames } from "./lib/names.js";
 import { useCall, useReading } from "./lib/reading.js";
 import { address, replace, route, tenant } from "./lib/route.js";
-import { deskAgent, keepSession, may, ownAgent, ownName, session } from "./lib/session.js";
+import { deskAgent, keepSession, may, ownAgent, ownName, session, wallToken } from "./lib/session.js";
 import { usePart, useStore } from "./lib/store.js";
 import { alone, follow, link } from "./lib/stream.js";
+import { chosenQueues, chosenTeam } from "./lib/teams.js";
 import { applyTheme } from "./lib/theme.js";
 import { badge, empty, html, loading, notice, page } from "./lib/ui.js";
 import { Attention } from "./pages/attention.js";
 import { SignIn } from "./pages/sign-in.js";
+import { BELL, Bell, TeamChoice, useTeams } from "./pages/top-bar.js";
 import { t } from "./texts.js";
 
 /** @import { Alone, Calls } from "../api" */
 /** @import { View } from "./lib/ui.js" */
-/** @typedef {{ title: string, load: () => Promise<() => View>, needs: keyof Calls, icon?: string }} Page */
+/** @typedef {{ title: string, load: () => Promise<() => View>, needs: keyof Calls, icon?: string, hasTeams?: boolean }} Page */
 
 /**
- * Those with an icon are in the sidebar.
+ * Those with an icon are in the sidebar. Those that have teams show only the chosen one.
  * @type {Record<string, Page>}
  */
 const PAGES = {
@@ -32,6 +34,14 @@ const PAGES = {
     load: async () => (await import("./pages/center.js")).CenterPage,
     needs: "Center.Watch",
     icon: "M1.5 8h3l2-5 3 10 2-5h3",
+    hasTeams: true,
+  },
+  board: {
+    title: t.board.title,
+    load: async () => (await import("./pages/board.js")).BoardPage,
+    needs: "Teams.Board",
+    icon: "M2.5 2.5h4.5v4.5H2.5zM9 2.5h4.5v4.5H9zM2.5 9H7v4.5H2.5zM9 9h4.5v4.5H9z",
+    hasTeams: true,
   },
   rebalance: {
     title: t.rebalance.title,
@@ -44,24 +54,34 @@ const PAGES = {
     load: async () => (await import("./pages/queues.js")).QueuesPage,
     needs: "Center.Watch",
     icon: "M2 4h12M2 8h8M2 12h5",
+    hasTeams: true,
   },
   agents: {
     title: t.agents.title,
-    load: async () => (await import("./pages/agents.js")).AgentsPage,
+    load: async () => (await import("./pages/agents/index.js")).AgentsPage,
     needs: "Center.Watch",
     icon: "M5.5 5a2.5 2.5 0 1 0 5 0 2.5 2.5 0 1 0-5 0M3 14a5 4.5 0 0 1 10 0",
+    hasTeams: true,
   },
   contacts: {
     title: t.contacts.title,
     load: async () => (await import("./pages/contacts/index.js")).ContactsPage,
     needs: "Contacts.Explain",
     icon: "M2.5 3h11v8H7l-3 2.5V11H2.5z",
+    hasTeams: true,
+  },
+  alerts: {
+    title: t.alerts.title,
+    load: async () => (await import("./pages/alerts.js")).AlertsPage,
+    needs: "Alerts.List",
+    icon: BELL,
   },
   reports: {
     title: t.reports.title,
     load: async () => (await import("./pages/reports/index.js")).ReportsPage,
     needs: "Statistics.Report",
     icon: "M3.5 13.5V9M8 13.5V3M12.5 13.5v-7",
+    hasTeams: true,
   },
   desk: {
     title: t.desk.title,
@@ -95,8 +115,9 @@ const PAGES = {
   },
   wallboard: {
     title: t.center.wallboard,
-    load: async () => (await import("./pages/center.js")).Wallboard,
+    load: async () => (await import("./pages/wallboard.js")).Wallboard,
     needs: "Center.Watch",
+    hasTeams: true,
   },
   account: {
     title: t.account.title,
@@ -193,8 +214,13 @@ function Sidebar({ shown }) {
     </nav>`;
 }
 
+function firstPage() {
+  if (session.value?.identity.grant?.role === "supervisor" && may("Teams.Board")) return "board";
+  return may("Center.Watch") ? "center" : "desk";
+}
+
 function Frame() {
-  const name = useStore(route).page || (may("Center.Watch") ? "center" : "desk");
+  const name = useStore(route).page || firstPage();
   const shown = Object.hasOwn(PAGES, name) ? PAGES[name] : undefined;
   const token = session.value?.token ?? "";
   const isStale = usePart(link, ({ state }) => state !== "live" && state !== "connecting");
@@ -213,14 +239,17 @@ function Frame() {
   // An open desk has a stream of its own.
   const watches = may("Center.Watch") && !(name === "desk" && deskAgent());
   const [ofTenant, all_queues] = [tenant(), name === "queues"];
-  // Another tenant's figures must not stay on the page.
-  useEffect(() => center.set(null), [ofTenant]);
+  const [team, queues] = [(shown?.hasTeams && chosenTeam()) || undefined, chosenQueues()];
+  const scope = `${ofTenant} ${team} ${queues}`;
+  // The figures of another tenant or team must not stay on the page.
+  useEffect(() => center.set(null), [scope]);
   useEffect(() => {
     const stop = new AbortController();
-    if (watches) follow("Center.Watch", { tenant: ofTenant, all_queues }, takeUpdate, stop.signal);
+    if (watches) follow("Center.Watch", { tenant: ofTenant, all_queues, team, queues }, takeUpdate, stop.signal);
     return () => stop.abort();
-  }, [watches, ofTenant, all_queues]);
+  }, [watches, scope, all_queues]);
 
+  useTeams();
   useStore(displayNames);
   useEffect(() => forgetDisplayNames, []);
   const needed = usePart(center, (now) => (watches && now?.attention.length) || 0);
@@ -235,7 +264,7 @@ function Frame() {
   const content = !shown
     ? page({ title: t.common.noPage }, empty(t.common.noPageAdvice))
     : may(shown.needs)
-      ? h(Content, { key: `${name} ${ofTenant}`, shown })
+      ? h(Content, { key: `${name} ${scope}`, shown })
       : page({ title: shown.title }, empty(t.common.refused, t.common.refusedAdvice));
   const isBare = name === "wallboard" || ownAgent() !== "";
   return html`
@@ -243,10 +272,14 @@ function Frame() {
       ${!isBare && html`<button type="button" class="skip" onClick=${() => document.querySelector("main")?.focus()}>${t.common.skip}</button><${Sidebar} shown=${name} />`}
       <div class="column">
         <header class="top">
-          ${isBare ? html`<a class="brand" href=${address("")}><img src="/icon.svg" alt="" />Tandem</a>` : html`<${Tenants} />`}
           <div class="row">
+            ${isBare ? html`<a class="brand" href=${wallToken ? location.hash : address("")}><img src="/icon.svg" alt="" />Tandem</a>` : html`<${Tenants} />`}
+            ${shown?.hasTeams && !wallToken && html`<${TeamChoice} />`}
+          </div>
+          <div class="row">
+            ${watches && !isBare && html`<${Bell} />`}
             ${(may("Center.Watch") || name === "desk") && html`<${Freshness} />`}
-            <a class="account" href=${address("account")}>${ownName()}</a>
+            ${!wallToken && html`<a class="account" href=${address("account")}>${ownName()}</a>`}
           </div>
         </header>
         <main tabindex="-1" class=${isStale ? "not-live" : ""}><${Trouble} />${watches && html`<${Attention} isWall=${name === "wallboard"} />`}${content}</main>
@@ -259,6 +292,7 @@ function Console() {
   useEffect(() => {
     if (!signedIn) closeDialog();
   }, [signedIn]);
+  if (!signedIn && wallToken) return html`<main class="sign-in">${notice(t.wall.linkEnded, "bad")}</main>`;
   return html`${signedIn ? html`<${Frame} key=${signedIn.token} />` : html`<${SignIn} />`}<${Dialog} /><${Messages} />`;
 }
 

@@ -2,7 +2,7 @@
 
 import { Store } from "./store.js";
 
-/** @import { Attention, AwaySite, CenterUpdate, ClusterSummary, Load, TrendPoint } from "../../api" */
+/** @import { Alert, Attention, AwaySite, CenterUpdate, ClusterSummary, Load, TrendPoint } from "../../api" */
 /**
  * @typedef {object} Center
  * @property {number} nowMs The cluster's time.
@@ -15,6 +15,8 @@ import { Store } from "./store.js";
  * @property {AwaySite[]} away
  * @property {Attention[]} attention
  * @property {boolean} allTrunksFail
+ * @property {Alert[]} alerts The worst ones.
+ * @property {number} alertsTotal
  */
 
 const TREND_POINTS = 60;
@@ -45,6 +47,8 @@ export function takeUpdate(update) {
     away,
     attention,
     allTrunksFail,
+    alerts: update.alerts?.alerts ?? before?.alerts ?? [],
+    alertsTotal: update.alerts?.total ?? before?.alertsTotal ?? 0,
   });
 }
 

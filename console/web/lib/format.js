@@ -1,6 +1,7 @@
 // Numbers, times and commands as people read them.
 
 import { t } from "../texts.js";
+import { asked } from "./route.js";
 
 /** Stands for a figure that there is none of. Zero would be a lie. */
 export const NONE = "–";
@@ -34,27 +35,59 @@ export const timeOfDay = (utcMs, timeStyle = "medium") => new Date(utcMs).toLoca
 export const dateAndTime = (utcMs) =>
   new Date(utcMs).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
+export const OWN_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+const DAY_MS = 86_400_000;
+
+/** @type {Map<string, Intl.DateTimeFormat>} */
+const clocks = new Map();
+
 /**
- * A moment on this computer's clock as `2026-12-24 09:00:00`, which spreadsheets read in every country.
+ * Swedish writes dates as ISO 8601 does.
+ * @param {string} timeZone
+ */
+function clockOf(timeZone) {
+  const clock =
+    clocks.get(timeZone) ?? new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "medium" });
+  clocks.set(timeZone, clock);
+  return clock;
+}
+
+/** The time zone that the address names. Without one that the browser knows, it is this computer's. */
+export function askedZone() {
+  try {
+    return clockOf(asked("zone") || OWN_ZONE) && (asked("zone") || OWN_ZONE);
+  } catch {
+    return OWN_ZONE;
+  }
+}
+
+/**
+ * A moment as `2026-12-24 09:00:00`, which spreadsheets read in every country.
  * @param {number} utcMs
  */
-export const sortable = (utcMs) =>
-  new Date(utcMs - new Date(utcMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace("T", " ");
+export const sortable = (utcMs, zone = OWN_ZONE) => clockOf(zone).format(utcMs);
 
 /**
- * The date of some days ago, as `2026-12-24`.
+ * A date some days later, as `2026-12-24`.
+ * @param {string} date
  * @param {number} days
  */
-export const daysAgo = (days) => sortable(midnight(sortable(Date.now()).slice(0, 10), -days)).slice(0, 10);
+export const later = (date, days) => new Date((Date.parse(date) || 0) + days * DAY_MS).toISOString().slice(0, 10);
+
+/** @param {number} days */
+export const daysAgo = (days) => later(sortable(Date.now(), askedZone()).slice(0, 10), -days);
 
 /**
- * The beginning of a date, or of one some days later, on this computer's clock. 0 for no date.
+ * The beginning of a date, or of one some days later. 0 for no date.
  * @param {string} date
  */
-export function midnight(date, daysLater = 0) {
-  const at = new Date(`${date}T12:00`);
-  at.setDate(at.getDate() + daysLater);
-  return Math.max(0, at.setHours(0, 0, 0, 0) || 0);
+export function midnight(date, daysLater = 0, zone = askedZone()) {
+  const wallMs = Date.parse(date) + daysLater * DAY_MS;
+  if (!(wallMs > DAY_MS)) return 0;
+  const wallAt = (/** @type {number} */ utcMs) => Date.parse(`${sortable(utcMs, zone).replace(" ", "T")}Z`);
+  // The clocks may be changed on that day, even at midnight, so the offsets of the days around it are both tried.
+  const tried = [wallMs - DAY_MS, wallMs + DAY_MS].map((near) => wallMs - (wallAt(near) - near));
+  return Math.min(...tried.filter((utcMs) => wallAt(utcMs) >= wallMs));
 }
 
 /**

@@ -4,18 +4,21 @@ import { h } from "preact";
 import { useEffect, useId, useState } from "preact/hooks";
 import { t } from "../texts.js";
 import { call } from "./api.js";
-import { field, input } from "./controls.js";
+import { checkbox, field, input } from "./controls.js";
 import { agentName, queueName } from "./names.js";
 import { isName, nameFrom } from "./naming.js";
 import { useReading } from "./reading.js";
 import { ask, asked, tenant } from "./route.js";
 import { may } from "./session.js";
+import { teamName } from "./teams.js";
 import { html } from "./ui.js";
 
 /** @import { Calls } from "../../api" */
 /** @import { Attributes } from "./controls.js" */
 
 const OFFERED_MAX = 100;
+/** A longer list of check boxes scrolls. */
+const BOXES_SHOWN = 8;
 
 /** @param {{ name: string }[]} rows */
 const names = (rows) => rows.map((row) => row.name);
@@ -49,6 +52,7 @@ const LISTS = {
   ],
   queue: ["Queues.List", async () => (await call("Queues.List", own())).queues.map((row) => row.queue?.name ?? "")],
   site: ["Sites.List", async () => names((await call("Sites.List", {})).sites)],
+  team: ["Teams.List", async () => names((await call("Teams.List", own())).teams)],
   trunk: ["Trunks.List", async () => names((await call("Trunks.List", {})).trunks)],
 };
 
@@ -79,7 +83,7 @@ export function useNames(kind, search = "") {
 
 /** @type {(kind: string, name: string) => string} */
 export const displayName = (kind, name) =>
-  kind === "queue" ? queueName(name) : kind === "agent" ? agentName(name) : name;
+  kind === "queue" ? queueName(name) : kind === "agent" ? agentName(name) : kind === "team" ? teamName(name) : name;
 
 /** @param {{ kind: string, value: string, set: (value: string) => void, more: Attributes }} props */
 function Picker({ kind, value, set, more }) {
@@ -127,3 +131,26 @@ function NameFilter({ kind }) {
  * @param {"queue" | "agent"} kind
  */
 export const nameFilter = (kind) => h(NameFilter, { kind });
+
+/** @param {{ kind: string, legend: string, chosen: string[], set: (chosen: string[]) => void }} props */
+function Several({ kind, legend, chosen, set }) {
+  // A name that is gone stays in the list, so that it can be taken out.
+  const all = [...new Set([...(useNames(kind) ?? []), ...chosen])];
+  const box = (/** @type {string} */ name) =>
+    checkbox(displayName(kind, name), chosen.includes(name), (isOn) =>
+      set([...chosen.filter((other) => other !== name), ...(isOn ? [name] : [])]),
+    );
+  return (
+    all.length > 0 &&
+    html`<fieldset><legend>${legend}</legend><div class="boxes ${all.length > BOXES_SHOWN ? "many" : ""}">${all.map(box)}</div></fieldset>`
+  );
+}
+
+/**
+ * A check box for each name of a kind.
+ * @param {"queue" | "team"} kind
+ * @param {string} legend
+ * @param {string[]} chosen
+ * @param {(chosen: string[]) => void} set
+ */
+export const several = (kind, legend, chosen, set) => h(Several, { kind, legend, chosen, set });

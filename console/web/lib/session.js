@@ -1,6 +1,6 @@
 // Who is signed in. All tabs share the session, and no other site can read it.
 
-import { asked } from "./route.js";
+import { asked, route } from "./route.js";
 import { Store } from "./store.js";
 
 /** @import { Calls, Identity } from "../../api" */
@@ -11,16 +11,26 @@ const KEY = "tandem.session";
 /** @returns {Session | null} */
 const stored = () => JSON.parse(localStorage.getItem(KEY) ?? "null");
 
-export const session = new Store(stored());
+const tokenInAddress = () => (route.value.page === "wallboard" ? asked("token") : "");
+
+/** A wallboard's link brings its own token. That one stays in its tab, and leaves the session of the other tabs alone. */
+export const wallToken = tokenInAddress();
+
+route.followers.add(() => tokenInAddress() !== wallToken && location.reload());
+
+/** @type {Identity} */
+const UNTIL_KNOWN = { name: "", tenant: "", expires_utc_ms: 0, web_urls: [], calls: ["Center.Watch", "Teams.Board"] };
+
+export const session = new Store(wallToken ? { token: wallToken, identity: UNTIL_KNOWN } : stored());
 
 addEventListener("storage", (event) => {
-  if (event.key === KEY || event.key === null) session.set(stored());
+  if (!wallToken && (event.key === KEY || event.key === null)) session.set(stored());
 });
 
 /** @param {Session | null} value */
 export function keepSession(value) {
-  if (value) localStorage.setItem(KEY, JSON.stringify(value));
-  else localStorage.removeItem(KEY);
+  if (!wallToken && value) localStorage.setItem(KEY, JSON.stringify(value));
+  else if (!wallToken) localStorage.removeItem(KEY);
   session.set(value);
 }
 
@@ -79,3 +89,9 @@ export function keepUnsaved(id, typed) {
 
 /** @param {Event} event */
 const askBeforeLeaving = (event) => event.preventDefault();
+
+/** The teams and queues to which the user is limited. A session from an older release has no such lists. */
+export function ownPurview() {
+  const { teams = [], queues = [] } = session.value?.identity.grant ?? {};
+  return { teams, queues, isLimited: teams.length + queues.length > 0 };
+}

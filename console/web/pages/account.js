@@ -21,6 +21,7 @@ import { messages } from "../lib/stream.js";
 import { chooseTheme, theme } from "../lib/theme.js";
 import { card, facts, html, page } from "../lib/ui.js";
 import { LANGUAGE_KEY, LANGUAGES, t } from "../texts.js";
+import { purviewText } from "./access/credentials.js";
 import { SIGNED_OUT } from "./sign-in.js";
 
 const DESK_ANSWERS_WITHIN_MS = 3_000;
@@ -109,6 +110,7 @@ export function AccountPage() {
       [t.account.signedInAs, ownName()],
       [t.access.role, word(identity?.grant?.role ?? "")],
       [t.common.tenant, identity?.tenant],
+      [t.teams.limitedTo, purviewText(identity?.grant)],
       [t.access.rights, identity?.grant?.rights.map(word).join(", ")],
       [t.account.ends, dateAndTime(identity?.expires_utc_ms ?? 0)],
     ])}

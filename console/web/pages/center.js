@@ -1,6 +1,7 @@
 // The center at a glance: a verdict, five figures, the sites, and the queues with the worst first.
 
 import { forPeople } from "../lib/advice.js";
+import { alerted, toneOf } from "../lib/alerts.js";
 import { center, longestWaitMs, worstFirst } from "../lib/center.js";
 import { bar, sparkline } from "../lib/charts.js";
 import { count, dateAndTime, duration, NONE, percent, timeOfDay, word } from "../lib/format.js";
@@ -10,6 +11,7 @@ import { address, tenant } from "../lib/route.js";
 import { may } from "../lib/session.js";
 import { useStore } from "../lib/store.js";
 import { figure, table } from "../lib/table.js";
+import { chosenTeam } from "../lib/teams.js";
 import { badge, card, empty, html, loading, page, verdict } from "../lib/ui.js";
 import { t } from "../texts.js";
 import { FirstRun } from "./first-run/index.js";
@@ -17,11 +19,10 @@ import { FirstRun } from "./first-run/index.js";
 /** @import { AwaySite, EmergencyCall, Load, Site, TrendPoint } from "../../api" */
 /** @import { Center } from "../lib/center.js" */
 /** @import { Column } from "../lib/table.js" */
-/** @import { Tone } from "../lib/ui.js" */
+/** @import { Tone, View } from "../lib/ui.js" */
 
 const QUEUES_SHOWN = 10;
 const TRUNKS_NAMED = 3;
-const QUEUES_ON_THE_WALL = 6;
 const EMERGENCIES_SHOWN_MS = 86_400_000;
 
 /** @param {AwaySite} away */
@@ -65,13 +66,14 @@ function troubles(shown) {
       t.center.late(queueName(late.queue), duration(longestWaitMs(late, nowMs)), totals.queues_late - 1),
       "warn",
     ],
+    shown.alerts[0] && [t.alerts.inVerdict(count(shown.alertsTotal)), toneOf(shown.alerts[0].level)],
     totals.queues > 0 && totals.agents_logged_in === 0 && [t.center.nobodyAtWork, ""],
   ];
   return all.filter((trouble) => !!trouble).sort((one, other) => Number(other[1] === "bad") - Number(one[1] === "bad"));
 }
 
 /** @param {Center} shown */
-function verdictOf(shown) {
+export function verdictOf(shown) {
   const [first, ...others] = troubles(shown);
   const { totals } = shown;
   const summary = t.center.summary(count(totals.talking), count(totals.agents_logged_in));
@@ -81,21 +83,27 @@ function verdictOf(shown) {
 }
 
 /** @param {Center} shown */
-function keyFigures({ totals, trend, nowMs }) {
+export function keyFigures({ totals, trend, nowMs }) {
   const longest = totals.waiting_since_ms === undefined ? undefined : longestWaitMs(totals, nowMs);
-  /** @type {[string, string, string, (point: TrendPoint) => number | undefined, number | undefined][]} */
+  /** @type {[string, View, string, (point: TrendPoint) => number | undefined, number | undefined][]} */
   const tiles = [
     [
       t.figures.waiting,
-      count(totals.waiting),
+      alerted(count(totals.waiting), { measure: "waiting" }),
       t.center.withCallbacks(totals.callbacks),
       (point) => point.waiting,
       totals.waiting,
     ],
-    [t.figures.longestWait, duration(longest), t.center.now, (point) => point.longest_wait_ms, longest ?? 0],
+    [
+      t.figures.longestWait,
+      alerted(duration(longest), { measure: "longest-wait" }),
+      t.center.now,
+      (point) => point.longest_wait_ms,
+      longest ?? 0,
+    ],
     [
       t.figures.serviceLevel,
-      percent(totals.service_level_ppm),
+      alerted(percent(totals.service_level_ppm), { measure: "service-level" }),
       t.center.lastHour,
       (point) => point.service_level_ppm,
       totals.service_level_ppm,
@@ -155,6 +163,12 @@ export function queueState(load) {
   return html`<span class="muted">${word(load.state)}</span>`;
 }
 
+/** @type {(measure: string, column: Column<Load>) => Column<Load>} */
+const watched = (measure, column) => ({
+  ...column,
+  cell: (load) => alerted(column.cell(load), { measure, queue: load.queue }),
+});
+
 /**
  * @param {number} nowMs
  * @returns {Column<Load>[]}
@@ -166,17 +180,26 @@ export const queueColumns = (nowMs) => [
     sort: (load) => queueName(load.queue),
   },
   { title: t.common.state, cell: queueState },
-  figure(t.figures.waiting, (load) => load.waiting),
-  figure(
-    t.figures.longestWait,
-    (load) => (load.waiting_since_ms === undefined ? undefined : longestWaitMs(load, nowMs)),
-    duration,
+  watched(
+    "waiting",
+    figure(t.figures.waiting, (load) => load.waiting),
+  ),
+  watched(
+    "longest-wait",
+    figure(
+      t.figures.longestWait,
+      (load) => (load.waiting_since_ms === undefined ? undefined : longestWaitMs(load, nowMs)),
+      duration,
+    ),
   ),
   figure(t.figures.talking, (load) => load.talking),
   figure(t.figures.freeAgents, (load) => load.agents_ready),
   figure(t.figures.atWork, (load) => load.agents_logged_in),
   {
-    ...figure(t.figures.serviceLevel, (/** @type {Load} */ load) => load.service_level_ppm, percent),
+    ...watched(
+      "service-level",
+      figure(t.figures.serviceLevel, (load) => load.service_level_ppm, percent),
+    ),
     about: t.center.lastHour,
   },
   { ...figure(t.figures.offered, (/** @type {Load} */ load) => load.offered), about: t.center.lastHour },
@@ -190,17 +213,15 @@ export const noQueues = () =>
       html`<a href=${address("configuration", { kind: "queue", new: "yes" })}>${t.queues.create}</a>`,
   );
 
-/**
- * @param {Center} shown
- * @param {number} queues
- */
-function overview(shown, queues) {
+/** @param {Center} shown */
+function overview(shown) {
   const all =
-    shown.totals.queues > queues &&
+    shown.totals.queues > QUEUES_SHOWN &&
     html`<a href=${address("queues")}>${t.center.allQueues(count(shown.totals.queues))}</a>`;
-  const rows = worstFirst(shown).slice(0, queues);
+  const rows = worstFirst(shown).slice(0, QUEUES_SHOWN);
   const loneSite = shown.cluster?.nodes.find((node) => node.name === shown.loneNode)?.site;
-  const sites = shown.cluster?.sites.filter((site) => !loneSite || site.name === loneSite);
+  // Sites count all teams.
+  const sites = chosenTeam() ? undefined : shown.cluster?.sites.filter((site) => !loneSite || site.name === loneSite);
   const atSites = sites?.reduce((sum, site) => sum + site.agents_logged_in, 0) ?? 0;
   const isShared = atSites > shown.totals.agents_logged_in;
   return html`
@@ -243,18 +264,14 @@ function EmergencyCalls() {
   }${rows.length > 0 && card({ title, isFlush: true }, calls)}`;
 }
 
+export const shortcuts = () => html`
+  ${may("Contacts.Explain") && html`<a class="button" href=${address("contacts", { sort: "talked" })}>${t.center.longestCalls}</a>`}
+  <a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
+
 export function CenterPage() {
   const shown = useStore(center);
-  const actions = html`
-    ${may("Contacts.Explain") && html`<a class="button" href=${address("contacts", { sort: "talked" })}>${t.center.longestCalls}</a>`}
-    <a class="button" href=${address("wallboard")}>${t.center.wallboard}</a>`;
   return page(
-    { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions },
-    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown && may("Config.Apply") && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown, QUEUES_SHOWN) : loading()}`,
+    { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions: shortcuts() },
+    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown && may("Config.Apply") && !chosenTeam() && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown) : loading()}`,
   );
-}
-
-export function Wallboard() {
-  const shown = useStore(center);
-  return html`<h1 class="unseen">${t.center.wallboard}</h1><div class="stack">${shown ? overview(shown, QUEUES_ON_THE_WALL) : loading()}</div>`;
 }

@@ -5,6 +5,7 @@ import { field, input } from "../lib/controls.js";
 import { command, count, duration, percent } from "../lib/format.js";
 import { queueName } from "../lib/names.js";
 import { address, ask, asked, here } from "../lib/route.js";
+import { may } from "../lib/session.js";
 import { useStore } from "../lib/store.js";
 import { table } from "../lib/table.js";
 import { card, empty, facts, html, loading, page, panel } from "../lib/ui.js";
@@ -27,7 +28,7 @@ const details = (load) => html`
   <p class="row">
     <a class="button" href=${address("agents", { queue: load.queue })}>${t.queues.itsAgents}</a>
     <a class="button" href=${address("reports", { name: load.queue })}>${t.queues.itsReport}</a>
-    <a class="button" href=${address("configuration", { kind: "queue", name: load.queue })}>${t.queues.itsSettings}</a>
+    ${may("Config.Export") && html`<a class="button" href=${address("configuration", { kind: "queue", name: load.queue })}>${t.queues.itsSettings}</a>`}
   </p>
   ${card({ title: t.queues.line, isFlush: true }, html`<${LiveContacts} queue=${load.queue} isNarrow />`)}`;
 

@@ -5,8 +5,9 @@ import * as center from "./en/center.js";
 import * as operations from "./en/operations.js";
 import * as setUp from "./en/set-up.js";
 import * as shared from "./en/shared.js";
+import * as teams from "./en/teams.js";
 import * as words from "./en/words.js";
 
-export const texts = { ...administration, ...center, ...operations, ...setUp, ...shared, ...words };
+export const texts = { ...administration, ...center, ...operations, ...setUp, ...shared, ...teams, ...words };
 
 /** @typedef {typeof texts} Texts */

@@ -176,6 +176,40 @@ async fn a_new_administrator_gets_a_first_call() {
     center.close().await;
 }
 
+// Goal: a supervisor finds the longest call among 5,000 agents and listens in two actions. A team is formed in the console, and
+// its supervisor gets a board, alerts, a weekly report and a wallboard, all without another team's agents.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_supervisor_runs_a_team() {
+    let mut center = Center::open(start().await).await;
+    let agent = |name: &str| AgentSetup {
+        name: name.to_owned(),
+        site: 0,
+        skills: Vec::new(),
+        queues: vec![name.to_owned()],
+    };
+    let agents = ["south1", "north1", "sam"].map(agent);
+    let queues = [("south1", "8001"), ("north1", "8002"), ("sam", "8003")]
+        .map(|(name, number)| QueueSetup::new(name, number, ""));
+    center.staff(&queues, &agents, &AnswerPolicy::answer_after(0)).await;
+    let lab = &center.lab;
+    center::log_in(&lab.cluster, &agents[..2]).await.unwrap();
+    let others: String = (3..5_000).map(|at| format!("agent{at},fra\n")).collect();
+    fs::write(lab.file("agents.csv"), format!("name,site\nnorth2,fra\n{others}")).unwrap();
+    operator(lab, &format!("agent import {} --yes", lab.file("agents.csv").display()));
+    operator(lab, "agent login --site fra --not-ready training");
+    add_users(lab, &["ada --role admin", "sam --role supervisor"]);
+    let mut calls = Vec::new();
+    for (number, caller) in [("8001", "+441632960001"), ("8002", "+441632960002")] {
+        calls.push(center.welcome(number, caller).await);
+        until("it is answered", async || {
+            center.contact(number).await.filter(|contact| contact.talked_ms > 0)
+        })
+        .await;
+    }
+    play(lab, "teams.mjs").await;
+    center.close().await;
+}
+
 // Goal: any flow that a file can express is opened, changed and published by the editor's functions without loss.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_flow_editor_loses_nothing() {

@@ -17,30 +17,51 @@ import {
   select,
 } from "../../lib/controls.js";
 import { count, dateAndTime, NONE, word } from "../../lib/format.js";
+import { queueName } from "../../lib/names.js";
+import { several } from "../../lib/pickers.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may, session } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
+import { teamName } from "../../lib/teams.js";
 import { badge, card, empty, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { wallLink } from "../wallboard.js";
 
 /** @import { Grant, Token, User } from "../../../api" */
 /** @import { Column } from "../../lib/table.js" */
 
 const ROLES = ["viewer", "agent", "supervisor", "engineer", "admin"];
+const WITH_PURVIEW = ["viewer", "supervisor", "wallboard"];
 const DAY_MS = 86_400_000;
 const USERS_READ = 10_000;
 
 /** @type {Grant} */
-export const LEAST = { role: "viewer", agent: "", rights: [] };
+export const LEAST = { role: "viewer", agent: "", rights: [], teams: [], queues: [] };
 
 /**
  * Nobody can give a right that they lack, so only the user's own are offered.
  * @param {Grant} grant
  * @param {(grant: Grant) => void} set
  */
-export function grantFields(grant, set) {
-  const rights = new Set([...(session.value?.identity.grant?.rights ?? []), ...grant.rights]);
+export function grantFields(grant, set, roles = ROLES) {
+  const rights = new Set(
+    grant.role === "wallboard" ? [] : [...(session.value?.identity.grant?.rights ?? []), ...grant.rights],
+  );
+  const { teams = [], queues = [] } = grant;
+  /** @param {string} role */
+  const chooseRole = (role) =>
+    set({
+      ...grant,
+      role,
+      agent: "",
+      ...(!WITH_PURVIEW.includes(role) && { teams: [], queues: [] }),
+      ...(role === "wallboard" && { rights: [] }),
+    });
+  const purview = html`
+    ${several("team", t.teams.onlyTeams, teams, (teams) => set({ ...grant, teams }))}
+    ${several("queue", t.teams.onlyQueues, queues, (queues) => set({ ...grant, queues }))}
+    <p class="hint">${t.teams.purviewHint}</p>`;
   const right = (/** @type {string} */ name) =>
     checkbox(word(name), grant.rights.includes(name), (isOn) =>
       set({ ...grant, rights: [...grant.rights.filter((other) => other !== name), ...(isOn ? [name] : [])] }),
@@ -50,9 +71,9 @@ export function grantFields(grant, set) {
       t.access.role,
       select(
         grant.role,
-        (role) => set({ ...grant, role, agent: "" }),
+        chooseRole,
         optionsOf(
-          ROLES.filter((role) => role !== "engineer" || may("Sites.List")),
+          roles.filter((role) => role !== "engineer" || may("Sites.List")),
           undefined,
           word,
         ),
@@ -66,6 +87,7 @@ export function grantFields(grant, set) {
         t.access.agentHint,
       )
     }
+    ${WITH_PURVIEW.includes(grant.role) && purview}
     ${rights.size > 0 && html`<fieldset><legend>${t.access.rights}</legend>${[...rights].map(right)}</fieldset>`}`;
 }
 
@@ -90,6 +112,13 @@ function UserForm({ user, known }) {
   );
 }
 
+/** @param {Partial<Grant>} [grant] */
+export const purviewText = ({ teams = [], queues = [] } = {}) =>
+  [...teams.map(teamName), ...queues.map(queueName)].join(", ");
+
+/** @param {Grant} [grant] */
+const isOfOneTenant = (grant) => !!grant?.agent || grant?.role === "wallboard" || purviewText(grant) !== "";
+
 /**
  * @template {User | Token} T
  * @returns {Column<T>[]}
@@ -103,9 +132,11 @@ const grantColumns = () => [
   },
   {
     title: t.common.tenant,
-    cell: (row) => row.tenant || (row.grant?.agent && "default") || html`<span class="muted">${t.common.all}</span>`,
+    cell: (row) =>
+      row.tenant || (isOfOneTenant(row.grant) && "default") || html`<span class="muted">${t.common.all}</span>`,
     sort: (row) => row.tenant,
   },
+  { title: t.teams.limitedTo, cell: (row) => purviewText(row.grant) || NONE },
   { title: t.access.rights, cell: (row) => row.grant?.rights.map(word).join(", ") || NONE },
 ];
 
@@ -158,7 +189,7 @@ function TokenForm() {
   const [days, setDays] = useState("365");
   const [token, setToken] = useState("");
   if (token)
-    return html`${notice(t.access.onlyOnce, "warn")}<code class="secret">${token}</code><p>${button(t.common.close, closeDialog)}</p>`;
+    return html`${notice(grant.role === "wallboard" ? t.wall.onlyOnce : t.access.onlyOnce, "warn")}<code class="secret">${grant.role === "wallboard" ? wallLink(token) : token}</code><p>${button(t.common.close, closeDialog)}</p>`;
   const run = async () =>
     setToken(
       (await once("Tokens.Create", { name: name.trim(), grant, lasts_ms: Number(days) * DAY_MS, tenant: tenant() }))
@@ -168,7 +199,7 @@ function TokenForm() {
     { submit: t.access.createToken, run, beside: cancel() },
     html`
     ${field(t.common.name, input(name, setName, { required: true }))}
-    ${grantFields(grant, setGrant)}
+    ${grantFields(grant, setGrant, [...ROLES, "wallboard"])}
     ${field(t.access.days, input(days, setDays, { type: "number", min: 1, max: 3_650, required: true }))}`,
   );
 }

@@ -7,6 +7,7 @@ import { t } from "../../texts.js";
 import { CallerLists } from "./callers.js";
 import { History, WholeDocument } from "./documents.js";
 import { Flows } from "./flow/index.js";
+import { Mail } from "./mail.js";
 import { Prompts } from "./prompts.js";
 import { Settings } from "./settings.js";
 import { Sheet } from "./sheet.js";
@@ -23,6 +24,7 @@ const TABS = {
   sheet: [t.configuration.sheet, Sheet, "tandem agent import agents.csv", "Agents.ReadSheet"],
   callers: [t.callers.title, CallerLists, "tandem callers list", "Callers.List"],
   webhooks: [t.webhooks.title, Webhooks, "tandem webhook list", "Webhooks.Put"],
+  mail: [t.mail.title, Mail, "tandem mail show", "Mail.Set"],
   document: [t.configuration.document, WholeDocument, "tandem config apply center.toml", "Config.Export"],
   history: [t.configuration.history, History, "tandem config history", "Config.History"],
 };

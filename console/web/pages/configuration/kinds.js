@@ -1,9 +1,10 @@
 // The kinds of things that have settings: how each is listed and removed.
 
 import { call, change } from "../../lib/api.js";
-import { NONE, word } from "../../lib/format.js";
+import { count, NONE, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { tenant } from "../../lib/route.js";
+import { teamName } from "../../lib/teams.js";
 import { t } from "../../texts.js";
 
 /**
@@ -54,11 +55,12 @@ export const KINDS = {
     remove: (number) => change("Queues.RemoveNumber", { number, ...own() }),
   },
   agent: {
-    columns: [t.common.site, t.queues.title, t.agents.phone],
+    columns: [t.words.team, t.common.site, t.queues.title, t.agents.phone],
     list: async (search) =>
       listed(
         (await call("Agents.List", { search, sort_by: "name", page_size: AGENTS_LISTED, ...own() })).agents,
         (row) => [
+          teamName(row.team),
           row.site,
           row.queues.map(queueName).join(", "),
           row.has_password === false ? t.access.noPassword : word(row.device),
@@ -66,6 +68,12 @@ export const KINDS = {
       ),
     remove: (name) => change("Agents.Remove", { name, ...own() }),
     setPassword: (name, password) => change("Agents.SetPassword", { name, password, ...own() }),
+  },
+  team: {
+    columns: [t.teams.parent, t.agents.title],
+    list: async () =>
+      listed((await call("Teams.List", own())).teams, (row) => [teamName(row.parent), count(row.agents)]),
+    remove: (name) => change("Teams.Remove", { name, ...own() }),
   },
   calendar: {
     columns: [t.hours.zone, t.common.state, t.queues.title],

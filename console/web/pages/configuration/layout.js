@@ -11,7 +11,7 @@ const EMERGENCIES =
 /** @type {Record<string, { basic: string } & Partial<Record<Group, string>>>} */
 const LAYOUTS = {
   agent: {
-    basic: "display_name name site number queues skills",
+    basic: "display_name name site team number queues skills",
     routing: "tiers reserve attributes abroad",
     channels: "capacity interruptible_by",
     callingOut: `calls_for shown_number ${CALLING_OUT}`,
@@ -36,6 +36,7 @@ const LAYOUTS = {
     outages: "when_cut_off keep_conversations_ms contacts_max",
     emergencies: EMERGENCIES,
   },
+  team: { basic: "display_name name parent description" },
   tenant: {
     basic: "name dial_region countries break_reasons",
     callingOut: `${CALLING_OUT} outside_call_max_ms calling_hours do_not_call do_not_call_lists`,

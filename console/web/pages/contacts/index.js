@@ -23,6 +23,7 @@ import { useReading } from "../../lib/reading.js";
 import { asked, tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
 import { askedOrder, figure, table } from "../../lib/table.js";
+import { chosenTeam, narrowing } from "../../lib/teams.js";
 import { card, empty, html, loaded, notice, page, panel, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { askedAtLeast, askedDays, askedTime, dayFilters, secondsFilter, useCaller } from "./filters.js";
@@ -123,7 +124,7 @@ async function exportRecords(request) {
   if (hasMore) throw new Error(t.common.tooManyRows(count(RECORDS_EXPORTED_MAX)));
   if (isIncomplete) throw new Error(t.common.incomplete);
   const head =
-    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by began_utc ended_utc";
+    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by began_utc ended_utc teams";
   const rows = records.map((row) => [
     ...[
       row.id,
@@ -144,6 +145,7 @@ async function exportRecords(request) {
     ],
     ...[row.end_reason, row.outcome, row.note, row.direction, row.result, row.placed_by],
     ...[row.began_utc_ms, row.ended_utc_ms].map((utcMs) => `${new Date(utcMs).toISOString().slice(0, 19)}Z`),
+    row.teams?.join(" "),
   ]);
   saveCsv("contacts.csv", [head.split(" "), ...rows]);
 }
@@ -165,6 +167,7 @@ const filterAsked = () => ({
   ...askedDays(),
   queue: asked("queue").trim(),
   agent: asked("agent").trim(),
+  team: chosenTeam(),
   outcome: asked("outcome").trim(),
   direction: asked("direction"),
 });
@@ -175,7 +178,7 @@ function Records() {
   const { queue, agent, outcome, direction } = filterAsked();
   /** @type {Request<"Contacts.Search">} */
   const request = {
-    ...{ queue, agent, outcome, direction, caller, tenant: tenant(), ...askedTime() },
+    ...{ queue, agent, outcome, direction, caller, ...narrowing(), ...askedTime() },
     waited: askedAtLeast("waited"),
     talked: askedAtLeast("talked"),
     match_last_digits: true,

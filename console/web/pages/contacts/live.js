@@ -1,5 +1,6 @@
 // Contacts that wait or talk now, with a supervisor's actions.
 
+import { alerted } from "../../lib/alerts.js";
 import { change } from "../../lib/api.js";
 import { action, confirmed } from "../../lib/controls.js";
 import { count, duration, NONE, word } from "../../lib/format.js";
@@ -8,6 +9,7 @@ import { useCall } from "../../lib/reading.js";
 import { address, here, route, tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { askedOrder, figure, table } from "../../lib/table.js";
+import { narrowing } from "../../lib/teams.js";
 import { badge, empty, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { oversightBadges } from "./oversight.js";
@@ -77,6 +79,7 @@ export function LiveContacts({ queue, caller = "", isNarrow, selected }) {
     { ...figure(t.contacts.waited, (/** @type {Contact} */ contact) => contact.waited_ms, duration), sortBy: "waited" },
     !isNarrow && {
       ...figure(t.contacts.talked, (/** @type {Contact} */ contact) => contact.talked_ms || undefined, duration),
+      cell: ({ talked_ms, agent }) => alerted(duration(talked_ms || undefined), { measure: "talk", agent }),
       sortBy: "talked",
     },
     may("Contacts.Place") && { title: t.common.actions, kind: "actions", cell: isNarrow ? contactActions : rowActions },
@@ -84,7 +87,7 @@ export function LiveContacts({ queue, caller = "", isNarrow, selected }) {
   const order = askedOrder(columns);
   // The audit records each search for a caller, so that one is not repeated.
   const pace = caller ? { afterMs: 800 } : { everyMs: 1_000, afterMs: 100 };
-  const list = useCall("Contacts.List", { queue, caller, ...order, tenant: tenant(), limit: CONTACTS_READ }, pace);
+  const list = useCall("Contacts.List", { queue, caller, ...order, ...narrowing(), limit: CONTACTS_READ }, pace);
   const none = caller ? empty(t.common.nothingFits, t.contacts.callerHint) : empty(t.contacts.noneLive);
   return loaded(list, ({ contacts, more, total }) => {
     const first = total

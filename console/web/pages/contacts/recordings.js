@@ -6,8 +6,9 @@ import { firstByLength } from "../../lib/longest.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFilter } from "../../lib/pickers.js";
 import { useReading } from "../../lib/reading.js";
-import { asked, tenant } from "../../lib/route.js";
+import { asked } from "../../lib/route.js";
 import { askedOrder, figure, table } from "../../lib/table.js";
+import { narrowing } from "../../lib/teams.js";
 import { card, empty, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { askedAtLeast, askedTime, dayFilters, secondsFilter, useCaller } from "./filters.js";
@@ -70,7 +71,7 @@ async function searchByLength(request, descending, signal) {
 export function Recordings() {
   const { caller, callerField } = useCaller();
   const request = {
-    ...{ tenant: tenant(), queue: asked("queue").trim(), agent: asked("agent").trim(), caller, ...askedTime() },
+    ...{ ...narrowing(), queue: asked("queue").trim(), agent: asked("agent").trim(), caller, ...askedTime() },
     match_last_digits: true,
     length: askedAtLeast("length"),
   };

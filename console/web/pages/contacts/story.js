@@ -131,14 +131,20 @@ function why({ contact, decision, failed_offers, agents, ahead }) {
     ${contact?.state === "queued" && html`<p>${t.story.ahead(ahead)}</p>`}
     ${decision && html`<p>${t.story.decision({ ...decision, agent: agentName(decision.agent), next_agent: agentName(decision.next_agent), strategy: word(decision.strategy) }, duration(decision.idle_ms))}</p>`}
     ${failed_offers.map((offer) => html`<p>${t.story.failedOffer(agentName(offer.agent), word(offer.how))}</p>`)}
-    ${!decision && contact?.state === "ended" && html`<p>${t.story.neverOffered}</p>`}
+    ${!decision && contact?.state === "ended" && !contact.agent && html`<p>${t.story.neverOffered}</p>`}
     ${agents.length > 0 && html`<details><summary>${t.story.eachAgent}</summary>${table({ label: t.story.eachAgent, columns, rows: agents, id: (row) => `${agents.indexOf(row)}`, none: "" })}</details>`}`;
 }
 
 /** @param {{ id: string, queue: string, code: string, note: string }} props */
 function Outcome({ id, queue, code, note }) {
-  const settings = useCall("Settings.Show", { kind: "queue", name: queue, tenant: tenant() });
-  const codes = JSON.parse(settings.data?.json ?? "{}").outcomes ?? [];
+  const settings = useCall(
+    "Settings.Show",
+    may("Settings.Show") ? { kind: "queue", name: queue, tenant: tenant() } : null,
+  );
+  // Who is limited to teams or queues gets the settings only with the list of those queues.
+  const own = useCall("Queues.List", may("Settings.Show") ? null : { tenant: tenant() }).data?.queues;
+  const listed = own?.find((row) => row.queue?.name === queue)?.queue?.settings.outcomes;
+  const codes = JSON.parse(settings.data?.json ?? "{}").outcomes ?? listed?.match(/[\w.+-]+/g) ?? [];
   const text = useNote(id, note);
   return html`<${OutcomeForm} id=${id} codes=${codes} code=${code} note=${text === HIDDEN ? undefined : text} mayRewrite />`;
 }
@@ -195,7 +201,7 @@ export function Story({ id }) {
       ])}
       ${isLive && may("Contacts.Place") && html`<p class="row">${contactActions(contact)}</p>`}
       <${Supervise} contact=${contact} />
-      ${contact.channel === "voice" && may("Recordings.Show") && html`<${RecordingOf} id=${id} />`}
+      ${contact.channel === "voice" && (!isLive || contact.oversight?.recording) && may("Recordings.Show") && html`<${RecordingOf} id=${id} />`}
       ${card({ title: t.story.timeline }, html`${story.story_is_cut && notice(t.story.isCut, "warn")}${timeline(story)}`)}
       ${contact.queue && (!isPlaced(contact.direction) || contact.offers > 0) && card({ title: t.story.why }, why(story))}
       ${trail.length > 0 && card({ title: t.story.trail }, html`<ol class="events">${trail.map((mark) => html`<li><span class="muted">${duration(mark.at_ms)}</span> ${mark.text}</li>`)}</ol>`)}

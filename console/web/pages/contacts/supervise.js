@@ -6,7 +6,7 @@ import { action, button, dialogForm, field, openDialog } from "../../lib/control
 import { agentName } from "../../lib/names.js";
 import { picker } from "../../lib/pickers.js";
 import { address, tenant } from "../../lib/route.js";
-import { may, ownName } from "../../lib/session.js";
+import { may, ownName, ownPurview } from "../../lib/session.js";
 import { card, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 
@@ -52,8 +52,14 @@ function PhoneForm({ id, mode }) {
  */
 export function superviseButtons(id, modes) {
   const begin = async (/** @type {Mode} */ mode) => {
-    if (await isAgent(ownPhone())) await supervise(id, mode, ownPhone());
-    else openDialog(t.recordings.ownPhone, html`<${PhoneForm} id=${id} mode=${mode} />`);
+    const askForPhone = () => openDialog(t.recordings.ownPhone, html`<${PhoneForm} id=${id} mode=${mode} />`);
+    if (await isAgent(ownPhone())) return supervise(id, mode, ownPhone());
+    // A supervisor's own phone may lie outside their teams, where no list shows it.
+    if (!ownPurview().isLimited) return askForPhone();
+    return supervise(id, mode, ownName()).catch((error) => {
+      if (error.code !== "not_found" || !error.message.includes(ownName())) throw error;
+      askForPhone();
+    });
   };
   return (
     may("Conversations.Supervise") && modes.map((mode) => action(t.recordings.modes[mode], () => begin(mode), "small"))

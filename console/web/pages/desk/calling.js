@@ -18,6 +18,7 @@ import { dateAndTime, daysAgo, duration, sortable, timeOfDay } from "../../lib/f
 import { queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
+import { may } from "../../lib/session.js";
 import { card, empty, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { Directory } from "./directory.js";
@@ -140,7 +141,7 @@ export function Calling({ agent, queues, isInCall }) {
       !isInCall &&
       html`<div class="row">
         ${button(t.calling.call, () => openDialog(t.calling.call, html`<${Dial} agent=${agent} queues=${queues} />`))}
-        ${button(t.calling.abandoned, () => openDialog(t.calling.abandoned, html`<${Abandoned} agent=${agent} />`))}
+        ${may("Dialling.ListAbandoned") && button(t.calling.abandoned, () => openDialog(t.calling.abandoned, html`<${Abandoned} agent=${agent} />`))}
         ${promise({ agent, queues })}
       </div>`
     }

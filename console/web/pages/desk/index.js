@@ -13,7 +13,7 @@ import { useRinging } from "../../lib/sound.js";
 import { follow } from "../../lib/stream.js";
 import { card, empty, html, loaded, loading, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { agentState } from "../agents.js";
+import { agentState } from "../agents/index.js";
 import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
 import { Recent, useRecent, Voicemails } from "./lists.js";

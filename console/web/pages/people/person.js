@@ -1,29 +1,16 @@
 // Adds one person, and shows the card that they need for their phone and their desk.
 
 import { useState } from "preact/hooks";
-import {
-  button,
-  cancel,
-  checkbox,
-  close,
-  field,
-  form,
-  input,
-  openDialog,
-  optionsOf,
-  select,
-} from "../../lib/controls.js";
-import { queueName } from "../../lib/names.js";
+import { button, cancel, close, field, form, input, openDialog, optionsOf, select } from "../../lib/controls.js";
 import { nameFrom } from "../../lib/naming.js";
-import { useNames } from "../../lib/pickers.js";
+import { several, useNames } from "../../lib/pickers.js";
+import { teamName } from "../../lib/teams.js";
 import { facts, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { create } from "../configuration/create.js";
 import { makeCredentials } from "./credentials.js";
 
 /** @import { Credentials } from "./credentials.js" */
-
-const QUEUES_OFFERED_MAX = 12;
 
 /** @param {Credentials} own */
 const handOut = ({ name, tenant, server, port, transport, phoneUser, phonePassword, password, problem }) => {
@@ -51,28 +38,27 @@ const handOut = ({ name, tenant, server, port, transport, phoneUser, phonePasswo
 
 function PersonForm() {
   const [typed, setTyped] = useState(
-    /** @type {{ display_name: string, name?: string, site?: string, queues?: string[] }} */ ({ display_name: "" }),
+    /** @type {{ display_name: string, name?: string, site?: string, team?: string, queues?: string[] }} */ ({
+      display_name: "",
+    }),
   );
   const [made, setMade] = useState("");
-  const [sites, all = []] = [useNames("site"), useNames("queue")];
+  const [sites, all = [], teams = []] = [useNames("site"), useNames("queue"), useNames("team")];
   const {
     display_name,
     name = nameFrom(display_name).replaceAll("-", "."),
     site = sites?.[0] ?? "",
+    team = "",
     queues = all.length === 1 ? all : [],
   } = typed;
   const set = (/** @type {string} */ key) => (/** @type {unknown} */ value) => setTyped({ ...typed, [key]: value });
   const run = async () => {
     // A second try only makes the passwords.
-    if (made !== name) await create("agent", name.trim(), { display_name: display_name.trim(), site, queues });
+    if (made !== name) await create("agent", name.trim(), { display_name: display_name.trim(), site, team, queues });
     setMade(name);
     const [credentials] = await makeCredentials([{ name: name.trim(), site }]);
     if (credentials) openDialog(display_name, handOut(credentials));
   };
-  const queue = (/** @type {string} */ one) =>
-    checkbox(queueName(one), queues.includes(one), (isOn) =>
-      set("queues")([...queues.filter((other) => other !== one), ...(isOn ? [one] : [])]),
-    );
   return form(
     { submit: t.people.addNow, run, beside: cancel() },
     html`
@@ -80,7 +66,8 @@ function PersonForm() {
       ${field(t.people.fullName, input(display_name, set("display_name"), { required: true }))}
       ${field(t.agents.userName, input(name, set("name"), { required: true }))}
       ${field(t.common.site, sites ? select(site, set("site"), optionsOf(sites)) : input(site, set("site"), { required: true }), !sites && t.people.askOperator)}
-      <fieldset class=${all.length > QUEUES_OFFERED_MAX ? "directory" : ""}><legend>${t.queues.title}</legend>${all.map(queue)}</fieldset>`,
+      ${teams.length > 0 && field(t.words.team, select(team, set("team"), optionsOf(teams, t.teams.none, teamName)))}
+      ${several("queue", t.queues.title, queues, set("queues"))}`,
   );
 }
 

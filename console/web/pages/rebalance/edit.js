@@ -9,11 +9,15 @@ import { count, percent } from "../../lib/format.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
+import { Store } from "../../lib/store.js";
 import { html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { siteState } from "../center.js";
 
 /** @import { MembershipChange, Site } from "../../../api" */
+
+/** The moves with which another page opens this one. */
+export const handedOver = new Store(/** @type {MembershipChange[]} */ ([]));
 
 const WEIGHT_MAX = 100;
 

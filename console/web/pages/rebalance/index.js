@@ -11,18 +11,16 @@ import { may } from "../../lib/session.js";
 import { usePart } from "../../lib/store.js";
 import { card, html, loading, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { agentMoves, siteWeights } from "./edit.js";
+import { agentMoves, handedOver, siteWeights } from "./edit.js";
 import { plansCard, ScheduleForm, schedulesCard } from "./plans.js";
 import { comparison, effectOf, strandedNotice } from "./preview.js";
-
-/** @import { MembershipChange } from "../../../api" */
 
 const STEPS = ["1", "2", "4", "10", "20"];
 
 export function RebalancePage() {
   const sites = usePart(center, (shown) => shown?.cluster)?.sites;
   const [wanted, setWanted] = useState(/** @type {Record<string, number>} */ ({}));
-  const [agents, setAgents] = useState(/** @type {MembershipChange[]} */ ([]));
+  const [agents, setAgents] = useState(() => handedOver.value.splice(0));
   const [steps, setSteps] = useState("1");
   const [everyS, setEveryS] = useState("10");
   const [strand, setStrand] = useState(false);

@@ -1,16 +1,18 @@
 // Figures for any time, as charts and tables.
 
+import { useEffect } from "preact/hooks";
 import { pages } from "../../lib/api.js";
 import { chart } from "../../lib/charts.js";
-import { action, dateInput, field, optionsOf, select } from "../../lib/controls.js";
+import { action, button, dateInput, field, optionsOf, select } from "../../lib/controls.js";
 import { saveCsv } from "../../lib/files.js";
-import { command, count, daysAgo, midnight, percent, sortable, word } from "../../lib/format.js";
+import { askedZone, command, count, daysAgo, midnight, OWN_ZONE, percent, sortable, word } from "../../lib/format.js";
 import { displayName, picker } from "../../lib/pickers.js";
 import { useReading } from "../../lib/reading.js";
-import { address, ask, asked, here, tenant } from "../../lib/route.js";
-import { may } from "../../lib/session.js";
+import { address, ask, asked, here } from "../../lib/route.js";
+import { may, ownPurview } from "../../lib/session.js";
 import { figure, table } from "../../lib/table.js";
-import { card, empty, facts, html, loaded, notice, page } from "../../lib/ui.js";
+import { chosenTeam, narrowing, teamName, teams } from "../../lib/teams.js";
+import { card, empty, facts, html, loaded, notice, page, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import {
   CONTACT_FILTERS,
@@ -25,6 +27,7 @@ import {
   shown,
 } from "./figures.js";
 import { periodBefore, usualPeriods } from "./periods.js";
+import { openSaving, SavedReports } from "./saved.js";
 
 /** @import { Request } from "../../lib/api.js" */
 /** @import { Column } from "../../lib/table.js" */
@@ -40,7 +43,6 @@ const PERIODS = /** @type {Record<string, number>} */ ({
   week: 7 * DAY_MS,
   month: 30.44 * DAY_MS,
 });
-const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
 const OUTGOING = ["outgoing-queue", "outgoing-agent"];
 
 /** What the names in a report are of. */
@@ -56,7 +58,12 @@ async function read(request, signal) {
     "Statistics.Report",
     request,
     (page) => {
-      found.rows = found.rows.concat(page.queues, page.sites, page.agents, page.outgoing);
+      found.rows = found.rows.concat(
+        page.queues,
+        page.sites,
+        request.subject === "team" ? page.agents.map((row) => ({ ...row, agent: row.team })) : page.agents,
+        page.outgoing,
+      );
       found.isIncomplete ||= page.incomplete;
       return found.rows.length < ROWS_MAX;
     },
@@ -72,8 +79,13 @@ async function exportReport(request) {
   if (isIncomplete) throw new Error(t.common.incomplete);
   const { head, cells } = exported(rows);
   saveCsv("report.csv", [
-    ["began", kindOf(request.subject ?? ""), ...head],
-    ...rows.map((row) => [sortable(row.start_utc_ms).slice(0, 16), nameOf(row), ...cells(row)]),
+    ["began", kindOf(request.subject ?? ""), ...head, "time_zone"],
+    ...rows.map((row) => [
+      sortable(row.start_utc_ms, request.time_zone).slice(0, 16),
+      nameOf(row),
+      ...cells(row),
+      request.time_zone,
+    ]),
   ]);
 }
 
@@ -108,10 +120,11 @@ function periodNames(by, isOneDay) {
       : isOneDay && (PERIODS[by] ?? 0) < DAY_MS
         ? {}
         : { month: "short", day: "numeric" };
-  const names = new Intl.DateTimeFormat(
-    undefined,
-    (PERIODS[by] ?? 0) < DAY_MS ? { ...date, hour: "2-digit", minute: "2-digit", hourCycle: "h23" } : date,
-  );
+  const names = new Intl.DateTimeFormat(undefined, {
+    ...date,
+    timeZone: askedZone(),
+    ...((PERIODS[by] ?? 0) < DAY_MS && { hour: "2-digit", minute: "2-digit", hourCycle: "h23" }),
+  });
   return (/** @type {Row} */ row) => names.format(row.start_utc_ms);
 }
 
@@ -163,8 +176,42 @@ const columnsOf = (figures, link) =>
     about,
   }));
 
-export function ReportsPage() {
-  const [subject, from, to] = [asked("subject") || "queue", asked("from") || daysAgo(0), asked("to") || daysAgo(0)];
+/** Figures of numbers, sites and tenants cover all teams. Those of agents cover all queues. */
+function subjectsOffered() {
+  const purview = ownPurview();
+  if (purview.isLimited && purview.teams.length === 0) return ["queue", "outgoing-queue"];
+  const ofAll = purview.isLimited || chosenTeam() ? [] : ["number", ...(may("Sites.List") ? ["site", "tenant"] : [])];
+  return [
+    "queue",
+    "agent",
+    ...(teams.value.length > 0 || asked("subject") === "team" ? ["team"] : []),
+    ...ofAll,
+    ...OUTGOING,
+  ];
+}
+
+/** @param {string} shown */
+const views = (shown) =>
+  may("SavedReports.List") && tabs({ figures: t.savedReports.figures, saved: t.savedReports.title }, shown);
+
+export const ReportsPage = () =>
+  asked("tab") === "saved"
+    ? page({ title: t.reports.title, command: "tandem report list" }, html`${views("saved")}<${SavedReports} />`)
+    : html`<${Figures} />`;
+
+function Figures() {
+  const [subjects, zone] = [subjectsOffered(), askedZone()];
+  // The zone stands in the link, so that a colleague in another city sees the same days.
+  useEffect(() => {
+    if (asked("zone") !== zone) ask({ zone });
+  });
+  const usual = Object.entries(usualPeriods());
+  const named = usual.find(([key]) => key === asked("period"))?.[1];
+  const [subject, from, to] = [
+    subjects.find((own) => own === asked("subject")) ?? "queue",
+    asked("from") || named?.from || daysAgo(0),
+    asked("to") || named?.to || daysAgo(0),
+  ];
   const name = subject === "tenant" ? "" : asked("name").trim();
   const [from_utc_ms, to_utc_ms] = [midnight(from), midnight(to, 1)];
   const days = Math.round((to_utc_ms - from_utc_ms) / DAY_MS);
@@ -178,7 +225,7 @@ export function ReportsPage() {
         : days <= 92
           ? "day"
           : "month";
-  const request = { subject, name, from_utc_ms, to_utc_ms, by, time_zone: ZONE, tenant: tenant() };
+  const request = { subject, name, from_utc_ms, to_utc_ms, by, time_zone: zone, ...narrowing() };
   const report = useReading(
     request,
     async (signal) => {
@@ -206,12 +253,12 @@ export function ReportsPage() {
     report,
     ({ periods, total, before, earlier, names, isIncomplete, request: { subject, by }, days }) => {
       if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
-      const isOfStaff = ["site", "agent"].includes(subject);
+      const isOfStaff = ["site", "agent", "team"].includes(subject);
       const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
       const figures = isOutgoing
         ? OF_OUTGOING
         : isOfStaff
-          ? [...OF_STAFF, subject === "agent" ? MISSED : REFUSED]
+          ? [...OF_STAFF, subject === "site" ? REFUSED : MISSED]
           : OF_CONTACTS;
       const periodOf = periodNames(by, days <= 1);
       /** @type {Column<Row>} */
@@ -219,26 +266,35 @@ export function ReportsPage() {
         title: kind,
         cell: (row) =>
           nameOf(row) === ""
-            ? t.reports.removed
+            ? subject === "team"
+              ? t.teams.none
+              : t.reports.removed
             : subject === "tenant"
               ? nameOf(row)
               : html`<a href=${here({ name: nameOf(row) })}>${displayName(kindOf(subject), nameOf(row))}</a>`,
         sort: nameOf,
       };
+      const teamColumn = subject === "agent" &&
+        names.some((row) => row.team) && {
+          title: t.words.team,
+          cell: (/** @type {Row} */ row) => row.team?.split(" ").map(teamName).join(", "),
+        };
       const began = { title: t.reports.period, cell: periodOf };
       /** @type {Link} */
       const link = (field, own) => {
         const filters = (isOutgoing ? OUTGOING_FILTERS : CONTACT_FILTERS)[field];
-        if (!filters || !["queue", "agent", "tenant"].includes(kindOf(subject))) return "";
+        if (!filters || !["queue", "agent", "team", "tenant"].includes(kindOf(subject))) return "";
         return address("contacts", {
           tab: "ended",
           from,
           to,
+          zone,
+          team: asked("team"),
           ...filters,
-          ...(subject === "tenant" ? {} : { [kindOf(subject)]: own }),
+          ...(subject === "tenant" || !own ? {} : { [kindOf(subject)]: own }),
         });
       };
-      const since = new Intl.DateTimeFormat(undefined, { dateStyle: "medium" }).formatRange(
+      const since = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: zone }).formatRange(
         earlier.from_utc_ms,
         Math.max(earlier.from_utc_ms, earlier.to_utc_ms - 1),
       );
@@ -253,13 +309,12 @@ export function ReportsPage() {
       <div class="tiles">${figures.slice(0, 5).map(tile)}</div>
       ${before && html`<p class="hint">${t.reports.comparedWith(since)}</p>`}
       ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
-      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
+      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, teamColumn, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
       ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
       ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
     },
   );
-  const subjects = ["queue", "agent", "number", ...(may("Sites.List") ? ["site", "tenant"] : []), ...OUTGOING];
-  const usual = Object.entries(usualPeriods());
+  const zones = [...new Set([zone, OWN_ZONE, "UTC", ...Intl.supportedValuesOf("timeZone")])];
   const choosePeriod = (/** @type {string} */ chosen) => ask({ ...usual.find(([key]) => key === chosen)?.[1], by: "" });
   const period = usual.find(([, own]) => own.from === from && own.to === to)?.[0] ?? "";
   const periods = optionsOf(
@@ -269,21 +324,24 @@ export function ReportsPage() {
   );
   const kind = kindOf(subject);
   const which =
-    name && subject !== "site"
+    name && !["site", "team"].includes(subject)
       ? command("stats", { [kind]: name })
-      : `tandem stats${["agent", "number", "site", "tenant"].includes(kind) ? ` --${kind}s` : ""}`;
+      : `tandem stats${["agent", "team", "number", "site", "tenant"].includes(kind) ? ` --${kind}s` : ""}`;
   return page(
     {
       title: t.reports.title,
-      about: t.reports.about(ZONE),
+      about: t.reports.about(zone),
       command:
         which +
         (OUTGOING.includes(subject) ? " --outgoing" : "") +
-        command("", { from, to, by }).replace("tandem ", ""),
-      actions: action(t.common.exportCsv, () => exportReport(request)),
+        command("", { team: subject === "team" ? name : chosenTeam(), from, to, by }).replace("tandem ", ""),
+      actions: html`
+        ${may("SavedReports.Put") && button(t.savedReports.save, () => openSaving({ subject, only: name, team: chosenTeam(), by, time_zone: zone }, period))}
+        ${action(t.common.exportCsv, () => exportReport(request))}`,
     },
     html`
-      <div class="filters">
+      ${views("figures")}
+      <div class="filters tight">
         ${field(
           t.reports.subject,
           select(subject, (subject) => ask({ subject, name: "", sort: "" }), optionsOf(subjects, undefined, word)),
@@ -307,6 +365,10 @@ export function ReportsPage() {
         ${field(
           t.reports.by,
           select(by, (by) => ask({ by }), optionsOf(fitting, undefined, word)),
+        )}
+        ${field(
+          t.hours.zone,
+          select(zone, (zone) => ask({ zone }), optionsOf(zones)),
         )}
       </div>
       ${content}`,

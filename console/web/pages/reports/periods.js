@@ -1,13 +1,10 @@
 // The usual periods of a report, and the one before a period, with which it is compared.
 
-import { daysAgo, midnight, sortable } from "../../lib/format.js";
+import { daysAgo, later, midnight, sortable } from "../../lib/format.js";
 
 const DAY_MS = 86_400_000;
 
 /** @typedef {{ from: string, to: string }} Days Both belong to it. */
-
-/** @type {(date: string, days: number) => string} */
-const later = (date, days) => sortable(midnight(date, days)).slice(0, 10);
 
 /**
  * The first day of the month that is so many months from a date's.
@@ -19,7 +16,7 @@ const monthOf = (date, months) =>
 
 /** Weeks begin on Monday, as those of the figures do. */
 export function usualPeriods() {
-  const [today, sinceMonday] = [daysAgo(0), (new Date().getDay() + 6) % 7];
+  const [today, sinceMonday] = [daysAgo(0), (new Date(daysAgo(0)).getUTCDay() + 6) % 7];
   return {
     today: { from: today, to: today },
     yesterday: { from: daysAgo(1), to: daysAgo(1) },

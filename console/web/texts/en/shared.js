@@ -68,6 +68,7 @@ export const advice = {
     prompt: "Configuration › Prompts",
     queue: "Configuration › Queues",
     site: "Configuration › Sites",
+    team: "Configuration › Teams",
     tenant: "Configuration › Tenants",
     trunk: "Configuration › Carriers",
     user: "Users and audit",

@@ -1,22 +1,26 @@
 // Agents with their states, and what a supervisor does for one of them.
 
-import { change } from "../lib/api.js";
-import { center } from "../lib/center.js";
-import { action, confirmed, field, input, optionsOf, select } from "../lib/controls.js";
-import { command, count, duration, NONE, reasonWords, word } from "../lib/format.js";
-import { agentName, queueName } from "../lib/names.js";
-import { nameFilter } from "../lib/pickers.js";
-import { useCall } from "../lib/reading.js";
-import { address, ask, asked, here, tenant } from "../lib/route.js";
-import { may } from "../lib/session.js";
-import { usePart } from "../lib/store.js";
-import { askedOrder, figure, table } from "../lib/table.js";
-import { badge, card, empty, facts, html, loaded, page, panel } from "../lib/ui.js";
-import { t } from "../texts.js";
-import { superviseButtons } from "./contacts/supervise.js";
+import { useState } from "preact/hooks";
+import { alerted } from "../../lib/alerts.js";
+import { change } from "../../lib/api.js";
+import { center } from "../../lib/center.js";
+import { action, confirmed, field, input, optionsOf, select } from "../../lib/controls.js";
+import { command, count, duration, NONE, reasonWords, word } from "../../lib/format.js";
+import { agentName, queueName } from "../../lib/names.js";
+import { nameFilter } from "../../lib/pickers.js";
+import { useCall } from "../../lib/reading.js";
+import { address, ask, asked, here, tenant } from "../../lib/route.js";
+import { may } from "../../lib/session.js";
+import { usePart } from "../../lib/store.js";
+import { askedOrder, figure, table } from "../../lib/table.js";
+import { chosenTeam, narrowing, teamName, teams } from "../../lib/teams.js";
+import { badge, card, empty, facts, html, loaded, page, panel } from "../../lib/ui.js";
+import { t } from "../../texts.js";
+import { superviseButtons } from "../contacts/supervise.js";
+import { manyActions, selectColumn } from "./many.js";
 
-/** @import { Agent } from "../../api" */
-/** @import { Column } from "../lib/table.js" */
+/** @import { Agent } from "../../../api" */
+/** @import { Column } from "../../lib/table.js" */
 
 const AGENTS_READ = 200;
 const PACE = { everyMs: 1_000, afterMs: 100 };
@@ -49,11 +53,15 @@ const COLUMNS = [
   { title: t.common.state, cell: agentState, sortBy: "state" },
   {
     ...figure(t.agents.inState, (/** @type {Agent} */ agent) => atWork(agent)?.in_state_ms, duration),
+    cell: (agent) => alerted(duration(atWork(agent)?.in_state_ms), { agent: agent.name }),
     sortBy: "in-state",
   },
   { ...figure(t.figures.handled, (/** @type {Agent} */ agent) => atWork(agent)?.tally?.contacts), sortBy: "handled" },
   { title: t.queues.title, kind: "wide", cell: (agent) => agent.queues.map(queueName).join(", ") || NONE },
 ];
+
+/** @type {Column<Agent>} */
+const TEAM = { title: t.words.team, cell: (agent) => teamName(agent.team) || NONE };
 
 /**
  * Beside each conversation, so that hearing the longest one takes two clicks.
@@ -94,6 +102,7 @@ function Details({ name }) {
           [t.common.state, agentState(agent)],
           [t.agents.inState, duration(atWork(agent)?.in_state_ms)],
           [t.agents.afterwards, word(agent.then)],
+          [t.words.team, teamName(agent.team)],
           [t.common.site, agent.site],
           [t.agents.phone, word(agent.device)],
           [t.queues.title, agent.queues.map(queueName).join(", ")],
@@ -117,7 +126,7 @@ function Details({ name }) {
         <p class="row">
           ${may("Desk.Watch") && html`<a class="button" href=${address("desk", { agent: name })}>${t.agents.theirDesk}</a>`}
           <a class="button" href=${address("reports", { subject: "agent", name })}>${t.queues.itsReport}</a>
-          <a class="button" href=${address("configuration", { kind: "agent", name })}>${t.queues.itsSettings}</a>
+          ${may("Config.Export") && html`<a class="button" href=${address("configuration", { kind: "agent", name })}>${t.queues.itsSettings}</a>`}
         </p>`;
     }),
   );
@@ -125,17 +134,22 @@ function Details({ name }) {
 
 export function AgentsPage() {
   const filter = { search: asked("search"), queue: asked("queue").trim(), site: asked("site"), state: asked("state") };
-  const columns = [...COLUMNS, may("Conversations.Supervise") && LISTEN];
+  const [chosen, setChosen] = useState(/** @type {string[]} */ ([]));
+  const columns = [
+    may("Agents.SetStates") && selectColumn(chosen, setChosen),
+    ...COLUMNS.toSpliced(1, 0, teams.value.length > 0 && TEAM),
+    may("Conversations.Supervise") && LISTEN,
+  ];
   const list = useCall(
     "Agents.List",
-    { ...filter, ...askedOrder(columns, "name"), tenant: tenant(), page_size: AGENTS_READ },
+    { ...filter, ...askedOrder(columns, "name"), ...narrowing(), page_size: AGENTS_READ },
     PACE,
   );
   const sites = usePart(center, (shown) => shown?.cluster?.sites.map((site) => site.name).join(" "))?.split(" ");
   const selected = asked("agent");
   const toSheet =
     may("Agents.ReadSheet") && html`<a href=${address("configuration", { tab: "sheet" })}>${t.agents.import}</a>`;
-  const none = Object.values(filter).some((value) => value !== "")
+  const none = [...Object.values(filter), chosenTeam()].some((value) => value !== "")
     ? empty(t.common.nothingFits)
     : empty(t.agents.none, toSheet);
   const rows = loaded(
@@ -145,7 +159,10 @@ export function AgentsPage() {
     ${total > agents.length && html`<p class="more muted">${t.common.firstOf(count(agents.length), count(total))}</p>`}`,
   );
   return page(
-    { title: t.agents.title, command: selected ? command("agent show", { "": selected }) : "tandem agent list" },
+    {
+      title: t.agents.title,
+      command: selected ? command("agent show", { "": selected }) : command("agent list", { team: chosenTeam() }),
+    },
     html`
       <div class="filters">
         ${field(
@@ -165,6 +182,7 @@ export function AgentsPage() {
         }
         ${nameFilter("queue")}
       </div>
+      ${may("Agents.SetStates") && manyActions(list.data?.agents ?? [], chosen, setChosen)}
       ${card({ isFlush: true }, rows)}
       ${selected && panel(agentName(selected), "agent", html`<${Details} name=${selected} />`)}`,
   );

@@ -1,0 +1,149 @@
+// The German texts of `../en/teams.js`.
+
+/** @import { Texts } from "../en.js" */
+
+/** @type {Texts["teams"]} */
+export const teams = {
+  title: "Teams",
+  all: "Alle Teams",
+  allOwn: "Alle meine Teams",
+  limitedTo: "Beschränkt auf",
+  none: "Kein Team",
+  onlyQueues: "Nur diese Warteschlangen",
+  onlyTeams: "Nur diese Teams",
+  parent: "Gehört zu",
+  purviewHint: "Ohne Haken ist alles sichtbar. Ein Team schließt die Teams darunter ein.",
+};
+
+/** @type {Texts["board"]} */
+export const board = {
+  title: "Teamtafel",
+  asksForHelp: "Bittet um Hilfe",
+  nobody: "Niemand ist im Dienst",
+  nobodyAdvice: "Mit dem Beginn der Schicht bekommt jeder Agent hier eine Kachel.",
+  someOf: (shown, all) =>
+    `Das sind ${shown} von ${all} Agenten im Dienst, zuerst die, die Sie brauchen. Wählen Sie ein Team, um alle seine Agenten zu sehen.`,
+};
+
+/** @type {Texts["many"]} */
+export const many = {
+  change: "Einstellungen ändern…",
+  changes: {
+    join: "Einer Warteschlange zuteilen",
+    leave: "Aus einer Warteschlange nehmen",
+    skill: "Eine Fähigkeit setzen",
+    team: "Einem Team zuteilen",
+  },
+  choose: (name) => `${name} auswählen`,
+  chooseAll: "Alle auswählen",
+  chooseNone: "Auswahl aufheben",
+  chosen: (amount) => `Ausgewählt: ${amount}`,
+  done: (amount) => `Geänderte Agenten: ${amount}.`,
+  lend: "Warteschlangen wechseln…",
+  level: "Stufe",
+  levelHint: "0 entfernt die Fähigkeit.",
+  refused: (amount, why) => `Nicht geänderte Agenten: ${amount}. ${why}`,
+  skill: "Fähigkeit",
+  toPlan: "Plan zeigen",
+  what: "Was",
+};
+
+/** @type {Texts["alerts"]} */
+export const alerts = {
+  title: "Alarme",
+  about: "Der Cluster überwacht diese Regeln, auch wenn kein Browser offen ist.",
+  above: "höher ist als",
+  anyQueue: "Jede Warteschlange",
+  anyTeam: "Jedes Team",
+  bell: (amount) => `Alarme: ${amount}`,
+  below: "niedriger ist als",
+  create: "Neue Regel",
+  firedAt: "Ausgelöst bei",
+  firing: "Gerade ausgelöst",
+  inQueue: "in der Warteschlange",
+  inVerdict: (amount) => `Ausgelöste Alarme: ${amount}.`,
+  lasts: "mindestens (Sekunden)",
+  level: "Stufe",
+  levels: { amber: "Gelb", red: "Rot" },
+  measures: {
+    "longest-wait": "Längste Wartezeit",
+    waiting: "Wartende Kontakte",
+    "service-level": "Servicelevel",
+    talk: "Gespräch",
+    hold: "Halten",
+    "wrap-up": "Nachbearbeitung",
+    break: "Pause",
+  },
+  needsLevel: "Geben Sie eine gelbe Stufe an, eine rote oder beide.",
+  noRules: "Es gibt noch keine Regel",
+  noRulesAdvice:
+    "Eine Regel färbt eine Zahl und lässt die Glocke läuten, etwa wenn ein Anrufer länger als eine Minute wartet.",
+  ofTeam: "des Teams",
+  ownOnly: "Regeln, die mehr überwachen, als Sie sehen, stehen hier nicht. Ihre Alarme erreichen Sie trotzdem.",
+  quiet: "Kein Alarm ist ausgelöst",
+  removeAbout: "Ihre Alarme enden sofort.",
+  rule: "Regel",
+  rules: "Regeln",
+  sentence: ({ what, where, isLow, levels, lasts }) =>
+    `${what}${where && ` in ${where}`} ${isLow ? "unter" : "über"} ${levels}${lasts && `, ${lasts} lang`}`,
+  toRules: "Alle Alarme und Regeln",
+  units: { contacts: "Kontakte", percent: "Prozent", seconds: "Sekunden" },
+  when: "Wenn",
+  where: "Wer oder wo",
+};
+
+/** @type {Texts["wall"]} */
+export const wall = {
+  about: "Wählen Sie, was das Wallboard zeigt. Ohne Haken zeigt es alle Warteschlangen.",
+  createLink: "Link erstellen",
+  linkEnded:
+    "Der Link dieses Wallboards ist abgelaufen oder wurde widerrufen. Bitten Sie einen Administrator um einen neuen.",
+  needsName: "Geben Sie dem Bildschirm zuerst einen Namen.",
+  onlyOnce:
+    "Öffnen Sie diesen Link auf dem Bildschirm. Er wird nicht noch einmal gezeigt, und wer ihn hat, sieht das Wallboard. Um ihn zu beenden, widerrufen Sie sein Token unter den Benutzern.",
+  screen: "Name eines Bildschirms",
+  screenHint: "Ein Bildschirm bekommt einen Link, der ohne Anmeldung auskommt, nur anzeigt und zehn Jahre gilt.",
+  setUp: "Einrichten",
+  showHere: "Hier zeigen",
+};
+
+/** @type {Texts["savedReports"]} */
+export const savedReports = {
+  title: "Gespeicherte Berichte",
+  at: "Um",
+  byCalendar: "Wenn ein Kalender öffnet",
+  figures: "Zahlen",
+  last: "Zuletzt gesendet",
+  mailTo: "Per E-Mail an",
+  mailToHint: "Trennen Sie Adressen durch Kommas.",
+  never: "Nie",
+  next: "Nächster Versand",
+  none: "Noch ist kein Bericht gespeichert",
+  noneAdvice: "Wählen Sie die gewünschten Zahlen, und drücken Sie „Speichern oder senden…“.",
+  noServer: "Ein Administrator muss zuerst den Mailserver eintragen, unter Konfiguration › E-Mail.",
+  ownTitle: "Titel",
+  receivers: "Geht an",
+  removeAbout: "Er wird nicht mehr gesendet. Die Zahlen bleiben.",
+  rhythms: { daily: "Täglich", "last-week": "Jeden Montag", "last-month": "An jedem Monatsersten" },
+  save: "Speichern oder senden…",
+  saved: (title) => `„${title}“ steht unter den gespeicherten Berichten.`,
+  send: "Senden",
+  sendNow: "Jetzt senden",
+  sent: "Der Bericht ist gesendet.",
+  webhook: "An den Webhook",
+};
+
+/** @type {Texts["mail"]} */
+export const mail = {
+  title: "E-Mail",
+  about: "Die gespeicherten Berichte aller Mandanten gehen über diesen SMTP-Server hinaus.",
+  domains: "Nur an diese Domains",
+  keepPassword: "Leer lassen, um das bisherige zu behalten.",
+  removeAbout: "Bis wieder ein Server eingetragen ist, wird kein Bericht gemailt.",
+  saved: "Der Mailserver ist gespeichert. Prüfen Sie ihn mit einer Testmail.",
+  securities: { starttls: "STARTTLS", tls: "TLS", none: "Keine" },
+  security: "Verschlüsselung",
+  sender: "Absender",
+  test: "Testmail senden",
+  tested: "Der Server hat die Mail angenommen.",
+};
