@@ -1,31 +1,57 @@
 //! `tandem demo`: three sites on loopback, with a busy center of test callers and agents.
 
+mod past;
 mod sites;
+mod staff;
 
-use std::{fs, path::PathBuf, time::Instant};
+use std::{
+    fs,
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context, Result};
 use clap::{Args, ValueEnum};
+use futures_util::future::try_join_all;
 use rustix::process::{Signal, set_parent_process_death_signal};
 use tandem_drill::crowd;
-use tandem_node::{entropy::random_u64, rpc::agents_client::AgentsClient};
+use tandem_node::{
+    entropy::random_u64,
+    rpc::{agents_client::AgentsClient, cluster_client::ClusterClient},
+};
 use tandem_phone::{
     AnswerPolicy, CallPlan, CallerConfig, HangUp, KeepAlive, PhoneConfig, Server, World,
     WorldOptions,
 };
 use tandem_proto::api::v1 as api;
+use tandem_routing::time::UtcMillis;
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::sites::{API_PORT, CLUSTER_PORT, Place, Processes, SIP_PORT, SITES, WEB_PORT};
+use self::{
+    sites::{API_PORT, CITIES, CLUSTER_PORT, Place, Processes, SIP_PORT, SITES, WEB_PORT},
+    staff::{SUPERVISOR, USERS},
+};
 use super::{
     CliError, Connection,
     connect::{Session, block_on},
     output::{self, Form},
 };
 
-const AGENTS: u16 = 18;
+/// What the center gets besides its files. Spaces part the words.
+const FURNISHING: [&str; 9] = [
+    "queue set sales --display-name Sales --record always --record-percent 25 --record-keep-days 1",
+    "queue set support --display-name Support",
+    "queue set billing --display-name Billing",
+    "queue set returns --display-name Returns",
+    "alert put long-waits --when longest-wait --amber 30 --red 60",
+    "alert put poor-service --when service-level --amber 70 --red 50 --for 30",
+    "alert put long-calls --when talk --amber 75 --red 150",
+    "alert put long-breaks --when break --amber 900",
+    "report put weekly --title Teams --of team --period last-week --by day --time-zone Europe/London",
+];
 /// Bounds a hang.
 const WITHIN_MS: u64 = 30_000;
+const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 #[derive(Debug, Args)]
 pub(super) struct Arguments {
@@ -72,7 +98,17 @@ async fn until_interrupted() -> Result<()> {
     output::say("Starting three sites on this machine.");
     let show = async {
         place.prepare().await?;
-        tokio::try_join!(processes.keep(), keep_busy(&place, began)).map(drop)
+        // A new one each time, because other users of this machine can reach the ports.
+        let password = format!("{:016x}", random_u64());
+        let now = UtcMillis(jiff::Timestamp::now().as_millisecond().try_into()?);
+        let wallboard_token = tokio::select! {
+            ended = processes.keep() => return ended,
+            token = found(&place, &password) => token?,
+        };
+        processes.stop_nodes().await?;
+        past::write(&place, now).await.context("the demo's history cannot be written")?;
+        tokio::try_join!(processes.keep(), keep_busy(&place, began, &password, &wallboard_token))
+            .map(drop)
     };
     let ended = tokio::select! {
         ended = show => ended,
@@ -85,11 +121,11 @@ async fn until_interrupted() -> Result<()> {
     ended
 }
 
-/// Founds the cluster and gives it its queues, agents and an administrator.
-async fn found(place: &Place, password: &str) -> Result<()> {
+/// Founds the cluster and gives it its queues, agents and users. Returns the token of a wallboard.
+async fn found(place: &Place, password: &str) -> Result<String> {
     let listens = async |site, port| {
         while tokio::net::TcpStream::connect(place.address(site, 1, port)).await.is_err() {
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+            tokio::time::sleep(LOOK_EVERY).await;
         }
     };
     listens(0, API_PORT).await;
@@ -104,81 +140,83 @@ async fn found(place: &Place, password: &str) -> Result<()> {
     let numbers: String = numbers
         .map(|(number, queue)| format!("\n[[number]]\nnumber = {number:?}\nqueue = {queue:?}\n"))
         .collect();
-    fs::write(place.dir.join("center.toml"), format!("{}{numbers}", crowd::CENTER))?;
-    fs::write(place.dir.join("password"), password)?;
-    let admin = [
-        "user",
-        "put",
-        "ada",
-        "--role",
-        "admin",
-        "--right",
-        "caller-numbers,recordings",
-        "--password-file",
-        "password",
-    ];
-    tokio::try_join!(
-        place.tandem(&["config", "apply", "center.toml", "--yes"]),
-        place.tandem(&admin)
+    fs::write(
+        place.dir.join("center.toml"),
+        format!("{}{numbers}{}", crowd::CENTER, staff::document()?),
     )?;
+    fs::write(place.dir.join("password"), password)?;
+    place.tandem(&["config", "apply", "center.toml", "--yes"]).await?;
+    let users = USERS
+        .map(|(name, options, _)| format!("user put {name} {options} --password-file password"));
+    let commands = users.iter().map(String::as_str).chain(FURNISHING);
+    try_join_all(commands.map(async |words| place.tandem(&Vec::from_iter(words.split(' '))).await))
+        .await?;
+    let session = session(place)?;
+    for name in staff::agents().into_iter().map(|agent| agent.name).chain([SUPERVISOR.to_owned()]) {
+        let request =
+            api::SetPasswordRequest { name, password: password.to_owned(), ..<_>::default() };
+        session.change(&request, AgentsClient::set_password).await?;
+    }
+    place.tandem(&["token", "create", "hall", "--role", "wallboard"]).await
+}
 
+fn session(place: &Place) -> Result<Session> {
     let (node, certs) = (vec![place.address(0, 1, API_PORT).to_string()], place.certs());
-    let session = Session::by_certificate(&Connection {
+    Ok(Session::by_certificate(&Connection {
         node,
         certs,
         tenant: None,
         output: Form::Table,
         timeout: None,
-    })?;
-    for at in 0..usize::from(AGENTS) {
-        // Each site gets every kind of agent, so that the loss of any is survived.
-        let skills: &[&str] =
-            [&["sales"][..], &["support"], &["sales", "support"]][at / SITES.len() % 3];
-        let queues = skills.iter().chain(&["billing", "returns"]).map(|&queue| queue.to_owned());
-        let put = api::PutAgentRequest {
-            name: agent(at),
-            site: SITES[at % SITES.len()].to_owned(),
-            skills: skills.iter().map(|&skill| (skill.to_owned(), 5)).collect(),
-            queues: queues.collect(),
-            password: password.to_owned(),
-            ..<_>::default()
-        };
-        session.change(&put, AgentsClient::put).await?;
-        session
-            .change(
-                &api::LogInRequest { name: agent(at), ready: true, ..<_>::default() },
-                AgentsClient::log_in,
-            )
-            .await?;
-    }
-    Ok(())
+    })?)
 }
 
-fn agent(at: usize) -> String {
-    format!("agent{at:02}")
+async fn until_all_take_calls(place: &Place) -> Result<()> {
+    let session = session(place)?;
+    let all_take_calls = async || {
+        let status = session.look(&api::StatusRequest::default(), ClusterClient::status).await;
+        status.is_ok_and(|status| status.nodes.iter().all(|node| node.takes_calls == "yes"))
+    };
+    let wait = async {
+        while !all_take_calls().await {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_millis(WITHIN_MS), wait)
+        .await
+        .context("the nodes do not come up")
 }
 
-async fn keep_busy(place: &Place, began: Instant) -> Result<()> {
-    // A new one each time, because other users of this machine can reach the ports.
-    let password = format!("{:016x}", random_u64());
-    found(place, &password).await?;
+async fn keep_busy(
+    place: &Place,
+    began: Instant,
+    password: &str,
+    wallboard_token: &str,
+) -> Result<()> {
+    until_all_take_calls(place).await?;
+    let (agents, session) = (staff::agents(), session(place)?);
     let world = World::start(WorldOptions::default()).await?;
     let nodes_from = |first: usize| {
         (0..SITES.len())
             .map(move |next| Server::udp(place.address((first + next) % SITES.len(), 1, SIP_PORT)))
     };
-    for at in 0..usize::from(AGENTS) {
-        let (name, site) = (agent(at), at % SITES.len());
+    for (name, site) in
+        agents.iter().map(|agent| (agent.name.as_str(), agent.site)).chain([(SUPERVISOR, 1)])
+    {
         let config = PhoneConfig {
             keep_alive: KeepAlive::Options { every_ms: 2_000 },
             failover_after_ms: Some(1_000),
-            ..PhoneConfig::new(&name, &name, place.address(site, 100, 0))
-                .registering(&password, nodes_from(site).collect())
+            ..PhoneConfig::new(name, name, place.address(site, 100, 0))
+                .registering(password, nodes_from(site).collect())
                 .with_policy(AnswerPolicy::answer_after(1_000))
         };
         world.phone(config).await?.wait_registered(WITHIN_MS).await?;
     }
-    let mut trunks = Vec::new();
+    for agent in &agents {
+        let request = api::LogInRequest { name: agent.name.clone(), ready: true, ..<_>::default() };
+        session.change(&request, AgentsClient::log_in).await?;
+    }
+    let (mut trunks, at_work) = (Vec::new(), u32::try_from(agents.len())?);
     for (at, site) in SITES.iter().enumerate() {
         let config = CallerConfig::new(
             site,
@@ -197,7 +235,7 @@ async fn keep_busy(place: &Place, began: Instant) -> Result<()> {
     }
     // The center is busy from its first moment.
     let mut first = None;
-    for (at, trunk) in (0..u64::from(AGENTS) * 2 / 3).zip(trunks.iter().cycle()) {
+    for (at, trunk) in (0..u64::from(at_work) * 2 / 3).zip(trunks.iter().cycle()) {
         let plan =
             CallPlan::to(crowd::NUMBERS[at as usize % 2]).from(&format!("+441632961{at:03}"));
         first.get_or_insert(
@@ -213,18 +251,22 @@ async fn keep_busy(place: &Place, began: Instant) -> Result<()> {
 
     let nodes: Vec<String> =
         (0..SITES.len()).map(|site| place.address(site, 1, API_PORT).to_string()).collect();
+    let users: String =
+        USERS.iter().map(|(name, _, role)| format!("\n          {name:8} {role}")).collect();
+    let console = format!("https://{}", place.address(1, 1, WEB_PORT));
     let invitation = format!(
-        "The first caller reached an agent after {:.1} s. {AGENTS} agents are at work in {}.\n\n\
-         Console:  https://{}/#/drills\nSign in:  ada\nPassword: {password}\n\n\
+        "The first caller reached an agent after {:.1} s. {at_work} agents are at work in {}, and have 30 days of made-up history.\n\n\
+         Console:  {console}/#/drills\nSign in:  {}\nPassword: {password}\n\n\
+         Wallboard, without a sign-in: {console}/#/wallboard?token={wallboard_token}\n\n\
          The browser warns, because the demo has made its own certificate. Press \"Run a drill\" to watch a city fail.\n\
          Or, in another terminal:\n\n  export TANDEM_CERTS={} TANDEM_NODE={}\n  tandem drill run site-loss\n\n\
          Ctrl-C ends the demo and removes its files.",
         began.elapsed().as_secs_f64(),
-        SITES.join(", "),
-        place.address(1, 1, WEB_PORT),
+        CITIES.join(", "),
+        users.trim_start(),
         place.certs().display(),
         nodes.join(","),
     );
     output::print(Form::Table, &(), |()| invitation)?;
-    crowd::call_for_ever(trunks, AGENTS.into(), random_u64()).await
+    crowd::call_for_ever(trunks, at_work, random_u64()).await
 }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::{
     process::{Child, Command},
     time::{Instant, sleep},
@@ -17,6 +18,7 @@ use tokio::{
 use super::Part;
 
 pub(super) const SITES: [&str; 3] = ["lon", "par", "ber"];
+pub(super) const CITIES: [&str; 3] = ["London", "Paris", "Berlin"];
 pub(super) const CLUSTER_PORT: u16 = 7100;
 pub(super) const API_PORT: u16 = 7200;
 pub(super) const WEB_PORT: u16 = 7443;
@@ -54,8 +56,12 @@ impl Place {
         self.dir.join("certs")
     }
 
-    /// Runs a command of this program, which reads nothing of the user's own cluster from the environment.
-    pub(super) async fn tandem(&self, words: &[&str]) -> Result<()> {
+    pub(super) fn data_of(&self, site: &str) -> PathBuf {
+        self.dir.join(format!("{site}-data"))
+    }
+
+    /// Runs a command of this program, which reads nothing of the user's own cluster from the environment. Returns what it prints.
+    pub(super) async fn tandem(&self, words: &[&str]) -> Result<String> {
         let mut command = Command::new(std::env::current_exe()?);
         command
             .args(words)
@@ -73,7 +79,7 @@ impl Place {
             words.join(" "),
             String::from_utf8_lossy(&ran.stderr).trim_end()
         );
-        Ok(())
+        Ok(String::from_utf8_lossy(&ran.stdout).trim_end().to_owned())
     }
 
     /// Writes the certificates and the settings.
@@ -83,12 +89,13 @@ impl Place {
             let host = self.address(at, 1, 0).ip().to_string();
             let settings = include_str!("node.toml").replace("SITE", site).replace("HOST", &host);
             let settings = settings
+                .replace("CITY", CITIES[at])
                 .replace("ID", &(at + 1).to_string())
                 .replace("BLOCK", &self.block.to_string());
             fs::write(self.dir.join(format!("{site}.toml")), settings)?;
             words.extend(["--node".to_owned(), format!("{site}-1"), "--web".to_owned(), host]);
         }
-        self.tandem(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
+        self.tandem(&words.iter().map(String::as_str).collect::<Vec<_>>()).await.map(drop)
     }
 }
 
@@ -126,6 +133,26 @@ impl Processes {
             self.0.iter_mut().try_for_each(Process::look)?;
             sleep(LOOK_EVERY).await;
         }
+    }
+
+    /// Stops the nodes in order, so that their stores are whole. [`Self::keep`] starts them again.
+    pub(super) async fn stop_nodes(&mut self) -> Result<()> {
+        let nodes = self.0.iter_mut().filter(|process| process.part == Part::Node);
+        let mut children: Vec<_> = nodes.filter_map(|process| process.child.as_mut()).collect();
+        for id in children.iter().filter_map(|child| child.id()) {
+            kill_process(
+                Pid::from_raw(id.try_into()?).context("a node has no process id")?,
+                Signal::TERM,
+            )?;
+        }
+        for child in &mut children {
+            child.wait().await?;
+        }
+        self.0
+            .iter_mut()
+            .filter(|process| process.part == Part::Node)
+            .for_each(|process| process.child = None);
+        Ok(())
     }
 
     /// Returns when all are gone, so that none writes to the folder while it is removed.
