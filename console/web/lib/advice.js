@@ -5,6 +5,7 @@ import { may } from "./session.js";
 
 const OPTION = /(?<=^|[\s(])--([a-z][a-z-]*)/g;
 const COMMAND = /(?:run )?`tandem (\w+)[^`]*`/g;
+const PASSWORD_COMMAND = /`?tandem (?:agent|phone|trunk) password \S+ --file FILE`?/g;
 
 /** @param {string} option */
 const asSetting = (option) => t.advice.setting(option.charAt(0).toUpperCase() + option.slice(1).replaceAll("-", " "));
@@ -24,6 +25,7 @@ export function forPeople(message, reason) {
     if (before > 0) return may("Config.Apply") ? `${why}. ${t.people.askOperator}.` : t.advice.askAdministrator(why);
   }
   return message
+    .replace(PASSWORD_COMMAND, () => t.advice.setting(t.configuration.setPassword))
     .replace(COMMAND, (command, subject) => {
       const place = Object.hasOwn(t.advice.places, subject) && t.advice.places[subject];
       return place

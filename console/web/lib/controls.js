@@ -10,7 +10,7 @@ import { Store, useStore } from "./store.js";
 import { html, notice } from "./ui.js";
 
 /** @import { View } from "./ui.js" */
-/** @typedef {Record<string, string | number | boolean | undefined>} Attributes */
+/** @typedef {Record<string, string | number | boolean | undefined | (() => void)>} Attributes */
 /** @typedef {"" | "primary" | "danger" | "small" | "small danger"} Look */
 
 const TOLD_MS = 6_000;

@@ -96,7 +96,12 @@ function Picker({ kind, value, set, more }) {
   const fitting = all?.filter(
     (name) => kind === "agent" || `${name} ${displayName(kind, name)}`.toLowerCase().includes(typed),
   );
-  return html`${input(value, set, { ...more, list })}<datalist id=${list}>${fitting?.slice(0, OFFERED_MAX).map(option)}</datalist>`;
+  // People type what pages show. It becomes the name only once they have finished.
+  const takeName = () => {
+    const [named, ...others] = all?.filter((name) => displayName(kind, name).toLowerCase() === typed) ?? [];
+    if (named && others.length === 0 && !all?.includes(value.trim())) set(named);
+  };
+  return html`${input(value, set, { ...more, list, onChange: takeName })}<datalist id=${list}>${fitting?.slice(0, OFFERED_MAX).map(option)}</datalist>`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // The center at a glance: a verdict, five figures, the sites, and the queues with the worst first.
 
 import { forPeople } from "../lib/advice.js";
-import { alerted, toneOf } from "../lib/alerts.js";
+import { alerted, subjectOf, toneOf } from "../lib/alerts.js";
 import { center, longestWaitMs, worstFirst } from "../lib/center.js";
 import { bar, sparkline } from "../lib/charts.js";
 import { count, dateAndTime, duration, NONE, percent, timeOfDay, word } from "../lib/format.js";
@@ -47,6 +47,7 @@ function troubles(shown) {
     t.center.trunkFails(name, fault, timeOfDay(Date.now() - Math.max(0, nowMs - since_ms), "short")),
   );
   const serves = (/** @type {Site} */ site) => site.state === "open" && site.weight > 0;
+  const [alert] = shown.alerts;
   const withoutPhone = totals.agents_without_phone ?? 0;
   /** @type {([string, Tone] | undefined | false)[]} */
   const all = [
@@ -66,7 +67,8 @@ function troubles(shown) {
       t.center.late(queueName(late.queue), duration(longestWaitMs(late, nowMs)), totals.queues_late - 1),
       "warn",
     ],
-    shown.alerts[0] && [t.alerts.inVerdict(count(shown.alertsTotal)), toneOf(shown.alerts[0].level)],
+    alert && [t.alerts.inVerdict[alert.measure]?.(subjectOf(alert)) ?? alert.rule, toneOf(alert.level)],
+    shown.alertsTotal > 1 && [t.alerts.inVerdictMore(shown.alertsTotal - 1), "warn"],
     totals.queues > 0 && totals.agents_logged_in === 0 && [t.center.nobodyAtWork, ""],
   ];
   return all.filter((trouble) => !!trouble).sort((one, other) => Number(other[1] === "bad") - Number(one[1] === "bad"));

@@ -87,6 +87,7 @@ export function grantFields(grant, set, roles = ROLES) {
         t.access.agentHint,
       )
     }
+    ${grant.role === "supervisor" && html`<p class="hint">${t.teams.phoneHint}</p>`}
     ${WITH_PURVIEW.includes(grant.role) && purview}
     ${rights.size > 0 && html`<fieldset><legend>${t.access.rights}</legend>${[...rights].map(right)}</fieldset>`}`;
 }
@@ -137,7 +138,7 @@ const grantColumns = () => [
     sort: (row) => row.tenant,
   },
   { title: t.teams.limitedTo, cell: (row) => purviewText(row.grant) || NONE },
-  { title: t.access.rights, cell: (row) => row.grant?.rights.map(word).join(", ") || NONE },
+  { title: t.access.rights, kind: "wide", cell: (row) => row.grant?.rights.map(word).join(", ") || NONE },
 ];
 
 export function Users() {

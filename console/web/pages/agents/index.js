@@ -50,7 +50,11 @@ const COLUMNS = [
     sortBy: "name",
   },
   { title: t.common.site, cell: (agent) => agent.site, sortBy: "site" },
-  { title: t.common.state, cell: agentState, sortBy: "state" },
+  {
+    title: t.common.state,
+    cell: (agent) => html`${agentState(agent)} ${agent.then && html`<span class="muted">→ ${word(agent.then)}</span>`}`,
+    sortBy: "state",
+  },
   {
     ...figure(t.agents.inState, (/** @type {Agent} */ agent) => atWork(agent)?.in_state_ms, duration),
     cell: (agent) => alerted(duration(atWork(agent)?.in_state_ms), { agent: agent.name }),
@@ -74,7 +78,7 @@ const LISTEN = {
 };
 
 /** @param {Agent} agent */
-function actions({ name, login, work }) {
+function actions({ name, login, work, then }) {
   const who = { name, tenant: tenant() };
   const later = (/** @type {{ after_contact: boolean }} */ reply) =>
     reply.after_contact ? t.agents.afterContact : undefined;
@@ -85,8 +89,8 @@ function actions({ name, login, work }) {
     run: () => change("Agents.Release", who),
   };
   return html`
-    ${["not-ready", "paused", "wrap-up"].includes(work) && action(t.agents.makeReady, () => change("Agents.SetReady", who))}
-    ${work !== "not-ready" && action(t.agents.makeNotReady, () => change("Agents.SetNotReady", who).then(later))}
+    ${(["not-ready", "paused", "wrap-up"].includes(work) || then === "not-ready") && action(t.agents.makeReady, () => change("Agents.SetReady", who))}
+    ${work !== "not-ready" && then !== "not-ready" && action(t.agents.makeNotReady, () => change("Agents.SetNotReady", who).then(later))}
     ${action(t.agents.logOut, () => change("Agents.LogOut", who).then(later))}
     ${confirmed(t.agents.release, release, "danger")}`;
 }

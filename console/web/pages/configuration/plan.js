@@ -47,6 +47,9 @@ function Confirmation({ plans, apply }) {
   if (problems.length > 0)
     return html`<p>${t.configuration.correctFirst}</p>${problemList(problems, "bad")}<p>${cancel()}</p>`;
   if (changes.length === 0) return html`<p>${t.configuration.nothingChanges}</p><p>${cancel()}</p>`;
+  const warnings = plans.flatMap((plan) => plan.warnings);
+  // These come with every plan until a carrier takes emergency calls, and would bury the others.
+  const standing = warnings.filter(({ message }) => message.includes("no emergency number can be reached"));
   const skills = [...new Set(plans.flatMap((plan) => plan.new_skills))];
   const effects = plans.flatMap(({ impact, flows }) => [
     ...(impact ? t.configuration.impact(impact) : []),
@@ -60,10 +63,11 @@ function Confirmation({ plans, apply }) {
     html`
       ${changeList(changes)}
       ${problemList(
-        plans.flatMap((plan) => plan.warnings),
+        warnings.filter((one) => !standing.includes(one)),
         "warn",
       )}
       ${skills.length > 0 && notice(t.configuration.newSkills(skills.join(", ")))}
+      ${standing.length > 0 && html`<details class="notice warn"><summary>${t.emergencies.outOfReach}</summary>${standing.map(({ message }) => html`<p>${forPeople(message)}</p>`)}</details>`}
       <p class="muted">${effects.join(" ") || t.configuration.noImpact}</p>
       ${field(t.configuration.comment, input(comment, setComment, { maxlength: 120, spellcheck: true }))}`,
   );

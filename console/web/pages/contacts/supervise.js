@@ -19,7 +19,9 @@ const ownPhone = () => localStorage.getItem(phoneKey()) ?? ownName();
 
 /** @type {(id: string, mode: Mode, supervisor: string) => Promise<unknown>} */
 const supervise = (id, mode, supervisor) =>
-  change("Conversations.Supervise", { id, supervisor, mode, tenant: tenant() });
+  change("Conversations.Supervise", { id, supervisor, mode, tenant: tenant() }).then(() =>
+    ["listen", "whisper"].includes(mode) ? t.board.phoneRings : undefined,
+  );
 
 /** @param {string} name */
 async function isAgent(name) {
@@ -32,8 +34,9 @@ function PhoneForm({ id, mode }) {
   const [name, setName] = useState("");
   const run = async () => {
     if (!(await isAgent(name.trim()))) throw new Error(t.recordings.noSuchAgent(name.trim()));
-    if (id && mode) await supervise(id, mode, name.trim());
+    const told = id && mode && (await supervise(id, mode, name.trim()));
     localStorage.setItem(phoneKey(), name.trim());
+    return told;
   };
   const making = may("Config.Apply")
     ? html`<a href=${address("configuration", { kind: "agent", new: "yes" })}>${t.recordings.makePhone}</a>`

@@ -13,6 +13,8 @@ export const teams = {
   onlyTeams: "Nur diese Teams",
   parent: "Gehört zu",
   purviewHint: "Ohne Haken ist alles sichtbar. Ein Team schließt die Teams darunter ein.",
+  phoneHint:
+    "Zum Mithören braucht ein Supervisor ein Telefon: Legen Sie einen gleichnamigen Agenten ohne Warteschlangen an.",
 };
 
 /** @type {Texts["board"]} */
@@ -23,6 +25,8 @@ export const board = {
   nobodyAdvice: "Mit dem Beginn der Schicht bekommt jeder Agent hier eine Kachel.",
   someOf: (shown, all) =>
     `Das sind ${shown} von ${all} Agenten im Dienst, zuerst die, die Sie brauchen. Wählen Sie ein Team, um alle seine Agenten zu sehen.`,
+  phoneRings:
+    "Nehmen Sie Ihr Telefon ab, um das Gespräch zu hören. Legen Sie auf, um aufzuhören; das Gespräch läuft weiter.",
 };
 
 /** @type {Texts["many"]} */
@@ -58,10 +62,19 @@ export const alerts = {
   bell: (amount) => `Alarme: ${amount}`,
   below: "niedriger ist als",
   create: "Neue Regel",
-  firedAt: "Ausgelöst bei",
+  firedAt: "Wert beim Auslösen",
   firing: "Gerade ausgelöst",
   inQueue: "in der Warteschlange",
-  inVerdict: (amount) => `Ausgelöste Alarme: ${amount}.`,
+  inVerdict: {
+    "longest-wait": (who) => `In ${who} warten Anrufer lange.`,
+    waiting: (who) => `In ${who} warten viele Kontakte.`,
+    "service-level": (who) => `Der Servicelevel von ${who} ist niedrig.`,
+    talk: (who) => `${who} führt ein langes Gespräch.`,
+    hold: (who) => `${who} hält einen Anrufer schon lange.`,
+    "wrap-up": (who) => `${who} ist schon lange in der Nachbearbeitung.`,
+    break: (who) => `${who} macht eine lange Pause.`,
+  },
+  inVerdictMore: (amount) => `Weitere Alarme: ${amount.toLocaleString()}.`,
   lasts: "mindestens (Sekunden)",
   level: "Stufe",
   levels: { amber: "Gelb", red: "Rot" },
@@ -72,14 +85,14 @@ export const alerts = {
     talk: "Gespräch",
     hold: "Halten",
     "wrap-up": "Nachbearbeitung",
-    break: "Pause",
+    break: "Pause (nicht bereit)",
   },
   needsLevel: "Geben Sie eine gelbe Stufe an, eine rote oder beide.",
   noRules: "Es gibt noch keine Regel",
   noRulesAdvice:
     "Eine Regel färbt eine Zahl und lässt die Glocke läuten, etwa wenn ein Anrufer länger als eine Minute wartet.",
   ofTeam: "des Teams",
-  ownOnly: "Regeln, die mehr überwachen, als Sie sehen, stehen hier nicht. Ihre Alarme erreichen Sie trotzdem.",
+  ownOnly: "Das sind Ihre eigenen Regeln. Auch die Regeln für das ganze Center warnen Sie.",
   quiet: "Kein Alarm ist ausgelöst",
   removeAbout: "Ihre Alarme enden sofort.",
   rule: "Regel",
@@ -111,9 +124,9 @@ export const wall = {
 export const savedReports = {
   title: "Gespeicherte Berichte",
   at: "Um",
-  byCalendar: "Wenn ein Kalender öffnet",
+  byCalendar: "Wenn Öffnungszeiten beginnen",
   figures: "Zahlen",
-  last: "Zuletzt gesendet",
+  last: "Letzter planmäßiger Versand",
   mailTo: "Per E-Mail an",
   mailToHint: "Trennen Sie Adressen durch Kommas.",
   never: "Nie",

@@ -12,6 +12,7 @@ export const teams = {
   onlyTeams: "Only these teams",
   parent: "Part of",
   purviewHint: "With nothing ticked, they see all. A team includes those below it.",
+  phoneHint: "To listen to calls, a supervisor needs a phone: add an agent of the same name, without queues.",
 };
 
 export const board = {
@@ -22,6 +23,7 @@ export const board = {
   /** @type {Text2} */
   someOf: (shown, all) =>
     `These are ${shown} of ${all} agents at work, with those who need you first. Choose a team to see all of its agents.`,
+  phoneRings: "Answer your phone to hear the call. Hang it up to stop; the call goes on.",
 };
 
 export const many = {
@@ -56,11 +58,22 @@ export const alerts = {
   bell: (amount) => `Alerts: ${amount}`,
   below: "is below",
   create: "New rule",
-  firedAt: "Fired at",
+  firedAt: "Value when it fired",
   firing: "Firing now",
   inQueue: "in the queue",
-  /** @type {Text} */
-  inVerdict: (amount) => `Alerts that fire: ${amount}.`,
+  /** @type {Record<string, Text>} */
+  inVerdict: {
+    "longest-wait": (who) => `Callers wait long in ${who}.`,
+    waiting: (who) => `Many contacts wait in ${who}.`,
+    "service-level": (who) => `The service level of ${who} is low.`,
+    talk: (who) => `${who} is in a long call.`,
+    hold: (who) => `${who} has had a caller on hold for long.`,
+    "wrap-up": (who) => `${who} is in a long wrap-up.`,
+    break: (who) => `${who} is on a long break.`,
+  },
+  /** @type {(amount: number) => string} */
+  inVerdictMore: (amount) =>
+    amount === 1 ? "There is 1 more alert." : `There are ${amount.toLocaleString()} more alerts.`,
   lasts: "for at least (seconds)",
   level: "Level",
   /** @type {Record<string, string>} */
@@ -73,13 +86,13 @@ export const alerts = {
     talk: "Conversation",
     hold: "Hold",
     "wrap-up": "Wrap-up",
-    break: "Break",
+    break: "Break (not ready)",
   },
   needsLevel: "Give an amber level, a red level or both.",
   noRules: "There is no rule yet",
   noRulesAdvice: "A rule colours a figure and rings the bell, for example when a caller waits longer than a minute.",
   ofTeam: "of the team",
-  ownOnly: "Rules that watch more than you see are not listed here. Their alerts reach you too.",
+  ownOnly: "These are your own rules. Rules for the whole center warn you too.",
   quiet: "No alert fires",
   removeAbout: "Its alerts end at once.",
   rule: "Rule",
@@ -110,9 +123,9 @@ export const wall = {
 export const savedReports = {
   title: "Saved reports",
   at: "At",
-  byCalendar: "When a calendar opens",
+  byCalendar: "When opening hours begin",
   figures: "Figures",
-  last: "Last sent",
+  last: "Last regular sending",
   mailTo: "By mail to",
   mailToHint: "Put commas between addresses.",
   never: "Never",
