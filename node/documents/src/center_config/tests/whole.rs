@@ -566,6 +566,7 @@ proptest! {
         expected.trunks.extend(second.trunks);
         expected.phones.extend(second.phones);
         expected.flows.extend(second.flows);
+        expected.teams.extend(second.teams);
         prop_assert_eq!(Whole::of(&state, TENANT), expected);
     }
 
