@@ -197,10 +197,10 @@ async fn try_the_description() {
         "--seed",
         "1",
     ]);
-    // The stream has no end, and the others would take the cluster apart.
+    // The streams have no end, some calls would take the cluster apart, and mail would go to a made-up host.
     schemathesis.args([
         "--exclude-path-regex",
-        "/Watch|Cluster/(Remove|SetRole|Drain)",
+        "/Watch|Cluster/(Remove|SetRole|Drain)|Mail/Test|SavedReports/Send",
         "--request-timeout",
         "60",
     ]);
