@@ -107,18 +107,18 @@ async function forms(ada) {
   await ada.type("Display name", "Support team");
   await ada.page.reload();
   await ada.press("Review the change");
-  await ada.sees("support-team", ada.within);
+  await ada.sees("support-floor", ada.within);
   await ada.press("Apply 1 change");
-  await ada.sees("Queue Support team");
+  await ada.sees("Queue Support floor");
   await ada.open("configuration?kind=number&new=yes");
   assert.equal(await ada.page.getByLabel("Queue", { exact: true }).inputValue(), "suport");
 
   await ada.press("Import agents");
-  const buffer = Buffer.from("Name;Site;Queues;Password;Team\nbob;fra;support-team;Abcdef-123456;North\n");
+  const buffer = Buffer.from("Name;Site;Queues;Password;Floor\nbob;fra;support-floor;Abcdef-123456;North\n");
   await ada.page.getByLabel("File").setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });
   await ada.tick("Create a sign-in");
   await ada.press("Review the change");
-  await ada.pick("Team", "An attribute");
+  await ada.pick("Floor", "An attribute");
   await ada.checkPage();
   await ada.press("Review the change");
   const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.press("Apply 1 change")]);
@@ -127,7 +127,7 @@ async function forms(ada) {
     .split(",");
   const [bob] = (await ada.call("Agents/List", { name, consistency: 1 })).agents;
   const fra = (await ada.call("Cluster/Status")).nodes.find((node) => node.site === "fra");
-  assert.deepEqual([bob.attributes, bob.has_password, phonePassword.length], [{ team: "North" }, true, 19]);
+  assert.deepEqual([bob.attributes, bob.has_password, phonePassword.length], [{ floor: "North" }, true, 19]);
   assert(fra.sip[0].includes(` ${server}:`), server);
   assert.equal((await ada.call("Sessions/SignIn", { name, password })).identity.grant.agent, "bob");
 }
