@@ -107,14 +107,14 @@ async function forms(ada) {
   await ada.type("Display name", "Support team");
   await ada.page.reload();
   await ada.press("Review the change");
-  await ada.sees("support-floor", ada.within);
+  await ada.sees("support-team", ada.within);
   await ada.press("Apply 1 change");
-  await ada.sees("Queue Support floor");
+  await ada.sees("Queue Support team");
   await ada.open("configuration?kind=number&new=yes");
   assert.equal(await ada.page.getByLabel("Queue", { exact: true }).inputValue(), "suport");
 
   await ada.press("Import agents");
-  const buffer = Buffer.from("Name;Site;Queues;Password;Floor\nbob;fra;support-floor;Abcdef-123456;North\n");
+  const buffer = Buffer.from("Name;Site;Queues;Password;Floor\nbob;fra;support-team;Abcdef-123456;North\n");
   await ada.page.getByLabel("File").setInputFiles({ name: "a.csv", mimeType: "text/csv", buffer });
   await ada.tick("Create a sign-in");
   await ada.press("Review the change");

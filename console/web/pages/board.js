@@ -14,7 +14,7 @@ import { useStore } from "../lib/store.js";
 import { chosenQueues, chosenTeam, narrowing } from "../lib/teams.js";
 import { badge, card, empty, html, loaded, page } from "../lib/ui.js";
 import { t } from "../texts.js";
-import { keyFigures, shortcuts } from "./center.js";
+import { EmergencyCalls, keyFigures, shortcuts } from "./center.js";
 import { superviseButtons } from "./contacts/supervise.js";
 
 /** @import { BoardReply, Tile } from "../../api" */
@@ -80,6 +80,6 @@ export function BoardPage() {
   });
   return page(
     { title: t.board.title, command: command("agent list", { team: chosenTeam() }), actions: shortcuts() },
-    html`${shown && keyFigures(shown)}${tiles}`,
+    html`<${EmergencyCalls} />${shown && keyFigures(shown)}${tiles}`,
   );
 }

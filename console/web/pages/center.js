@@ -254,8 +254,12 @@ const EMERGENCY_COLUMNS = [
   { title: t.emergencies.where, kind: "wide", cell: (call) => [call.site, call.address].filter(Boolean).join(" · ") },
 ];
 
-function EmergencyCalls() {
-  const list = useCall("Dialling.ListEmergencyCalls", { tenant: tenant() }, { everyMs: 5_000 });
+export function EmergencyCalls() {
+  const list = useCall(
+    "Dialling.ListEmergencyCalls",
+    may("Dialling.ListEmergencyCalls") ? { tenant: tenant() } : null,
+    { everyMs: 5_000 },
+  );
   const rows = list.data?.calls.filter((call) => Date.now() - call.began_utc_ms < EMERGENCIES_SHOWN_MS) ?? [];
   const warnings = list.data?.warnings ?? [];
   const { title, outOfReach } = t.emergencies;
@@ -274,6 +278,6 @@ export function CenterPage() {
   const shown = useStore(center);
   return page(
     { title: t.center.title, command: may("Sites.List") ? "tandem top" : "tandem queue list", actions: shortcuts() },
-    html`${may("Dialling.ListEmergencyCalls") && html`<${EmergencyCalls} />`}${shown && may("Config.Apply") && !chosenTeam() && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown) : loading()}`,
+    html`<${EmergencyCalls} />${shown && may("Config.Apply") && !chosenTeam() && html`<${FirstRun} totals=${shown.totals} />`}${shown ? overview(shown) : loading()}`,
   );
 }
