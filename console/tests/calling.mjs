@@ -72,8 +72,6 @@ async function supervisor() {
   await sam.open(`reports?subject=outgoing-agent&from=${from}`);
   await sam.sees(/^3$/, sam.row("amy"));
   await sam.sees("tandem stats --agents --outgoing");
-  // The story has asked for a recording, and there is none.
-  sam.errors = sam.errors.filter((error) => !/404 .*Recordings\/Show$/.test(error));
   await sam.checkPage();
 }
 

@@ -31,7 +31,7 @@ export function sparkline(values) {
     (at) => (100 * at) / Math.max(1, values.length - 1),
     (value) => 30 - (28 * value) / top,
   );
-  return html`<svg class="spark" viewBox="0 0 100 32" preserveAspectRatio="none" aria-hidden="true"><path d=${path} /></svg>`;
+  return html`<svg class="spark" viewBox="0 0 100 32" preserveAspectRatio="none" aria-hidden="true">${values.length > 1 && html`<path d=${path} />`}</svg>`;
 }
 
 /**

@@ -187,6 +187,20 @@ function Action({ label, run, look, more }) {
  */
 export const action = (label, run, look = "", more = {}) => h(Action, { key: label, label, run, look, more });
 
+/**
+ * A secret that is shown once, with the buttons of its dialog.
+ * @param {{ text: string }} props
+ */
+export function Secret({ text }) {
+  const [label, setLabel] = useState(t.common.copy);
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => setLabel(t.common.copied),
+      () => setLabel(t.common.notCopied),
+    );
+  return html`<code class="secret">${text}</code><p class="row" aria-live="polite">${button(label, copy, "primary")}${close()}</p>`;
+}
+
 /** @typedef {{ submit: string, run: () => Promise<unknown>, look?: Look, isDisabled?: boolean, beside?: View }} FormProps */
 
 /**

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { alertId, amountText, unitOf } from "../lib/alerts.js";
 import { change } from "../lib/api.js";
 import { button, confirmed, dialogForm, field, input, openDialog, optionsOf, select } from "../lib/controls.js";
-import { duration } from "../lib/format.js";
+import { count, duration } from "../lib/format.js";
 import { queueName } from "../lib/names.js";
 import { unusedName } from "../lib/naming.js";
 import { useNames } from "../lib/pickers.js";
@@ -33,6 +33,9 @@ const USUAL_LEVELS = {
   "wrap-up": [60, 180],
   break: [900, 1_800],
 };
+
+/** More would push the rules out of sight. */
+const FIRING_SHOWN = 8;
 
 /** @param {AlertRule} rule */
 function sentence({ measure, queue, team, amber, red, for_ms }) {
@@ -66,9 +69,14 @@ function RuleForm({ rule, taken }) {
     setTyped({ ...typed, [key]: value });
   const { measure, team } = typed;
   const queue = measure === "break" ? "" : typed.queue;
+  const isLow = measure === "service-level";
   const run = async () => {
     const [amber, red] = [typed.amber, typed.red].map((text) => (text === "" ? undefined : Number(text)));
     if (amber === undefined && red === undefined) throw new Error(t.alerts.needsLevel);
+    if (amber !== undefined && red !== undefined) {
+      if (isLow && red >= amber) throw new Error(t.alerts.needsLowerRed);
+      if (!isLow && red <= amber) throw new Error(t.alerts.needsHigherRed);
+    }
     const name = rule?.name ?? unusedName([measure, team, queue].filter(Boolean).join("-").slice(0, 59), taken);
     await change("Alerts.PutRule", {
       rule: { name, measure, queue, team, amber, red, for_ms: Number(typed.lasts) * 1_000 },
@@ -78,7 +86,7 @@ function RuleForm({ rule, taken }) {
   const level = (/** @type {"amber" | "red"} */ key) =>
     field(
       `${t.alerts.levels[key]} (${t.alerts.units[unitOf(measure)]})`,
-      input(typed[key], set(key), { type: "number", min: 0, max: 1e9 }),
+      input(typed[key], set(key), { type: "number", min: 0, max: isLow ? 100 : 1e9 }),
     );
   const chooseMeasure = (/** @type {string} */ chosen) =>
     setTyped({ ...typed, measure: chosen, ...levelsOf(USUAL_LEVELS[chosen]) });
@@ -92,7 +100,7 @@ function RuleForm({ rule, taken }) {
         ${measure !== "break" && field(t.alerts.inQueue, select(queue, set("queue"), optionsOf(among(queues, queue), t.alerts.anyQueue, queueName)))}
         ${(teams.length > 0 || team) && field(t.alerts.ofTeam, select(team, set("team"), optionsOf(among(teams, team), purview.teams.length > 0 ? undefined : t.alerts.anyTeam, teamName)))}
       </div>
-      <p class="strong">${measure === "service-level" ? t.alerts.below : t.alerts.above}</p>
+      <p class="strong">${isLow ? t.alerts.below : t.alerts.above}</p>
       <div class="filters narrow">
         ${level("amber")}${level("red")}
         ${field(t.alerts.lasts, input(typed.lasts, set("lasts"), { type: "number", min: 0, max: 86_400 }))}
@@ -141,6 +149,7 @@ function Rules() {
 }
 
 function Firing() {
+  const [showsAll, setShowsAll] = useState(false);
   const rows = loaded(useCall("Alerts.List", { tenant: tenant() }, { everyMs: 2_000 }), ({ alerts, as_of }) => {
     /** @type {Column<Alert>[]} */
     const columns = [
@@ -151,7 +160,12 @@ function Firing() {
       { title: t.alerts.firedAt, kind: "number", cell: (alert) => amountText(alert.measure, alert.amount) },
       figure(t.agents.inState, (alert) => Math.max(0, (as_of?.cluster_time_ms ?? 0) - alert.since_ms), duration),
     ];
-    return table({ label: t.alerts.firing, columns, rows: alerts, id: alertId, none: empty(t.alerts.quiet) });
+    const shown = showsAll ? alerts : alerts.slice(0, FIRING_SHOWN);
+    const fold = showsAll ? t.alerts.showWorst : t.alerts.showAll(count(alerts.length));
+    return html`<div>
+      ${table({ label: t.alerts.firing, columns, rows: shown, id: alertId, none: empty(t.alerts.quiet) })}
+      ${alerts.length > FIRING_SHOWN && html`<p class="more">${button(fold, () => setShowsAll(!showsAll), "small")}</p>`}
+    </div>`;
   });
   return card({ title: t.alerts.firing, isFlush: true }, rows);
 }

@@ -8,10 +8,10 @@ import { count, dateAndTime, duration, NONE, percent, timeOfDay, word } from "..
 import { agentName, queueName } from "../lib/names.js";
 import { useCall } from "../lib/reading.js";
 import { address, tenant } from "../lib/route.js";
-import { may } from "../lib/session.js";
+import { may, ownPurview } from "../lib/session.js";
 import { useStore } from "../lib/store.js";
 import { figure, table } from "../lib/table.js";
-import { chosenTeam } from "../lib/teams.js";
+import { chosenQueues, chosenTeam } from "../lib/teams.js";
 import { badge, card, empty, html, loading, page, verdict } from "../lib/ui.js";
 import { t } from "../texts.js";
 import { FirstRun } from "./first-run/index.js";
@@ -48,6 +48,8 @@ function troubles(shown) {
   );
   const serves = (/** @type {Site} */ site) => site.state === "open" && site.weight > 0;
   const [alert] = shown.alerts;
+  // The sentence about the late queue says the same, with the figure.
+  const repeatsLate = alert?.measure === "longest-wait" && alert.queue === late?.queue;
   const withoutPhone = totals.agents_without_phone ?? 0;
   /** @type {([string, Tone] | undefined | false)[]} */
   const all = [
@@ -65,9 +67,9 @@ function troubles(shown) {
     withoutPhone > 0 && [t.center.withoutPhone(withoutPhone), withoutPhone < totals.agents_logged_in ? "warn" : "bad"],
     late && [
       t.center.late(queueName(late.queue), duration(longestWaitMs(late, nowMs)), totals.queues_late - 1),
-      "warn",
+      repeatsLate ? toneOf(alert.level) : "warn",
     ],
-    alert && [t.alerts.inVerdict[alert.measure]?.(subjectOf(alert)) ?? alert.rule, toneOf(alert.level)],
+    alert && !repeatsLate && [t.alerts.inVerdict[alert.measure]?.(subjectOf(alert)) ?? alert.rule, toneOf(alert.level)],
     shown.alertsTotal > 1 && [t.alerts.inVerdictMore(shown.alertsTotal - 1), "warn"],
     totals.queues > 0 && totals.agents_logged_in === 0 && [t.center.nobodyAtWork, ""],
   ];
@@ -87,12 +89,14 @@ export function verdictOf(shown) {
 /** @param {Center} shown */
 export function keyFigures({ totals, trend, nowMs }) {
   const longest = totals.waiting_since_ms === undefined ? undefined : longestWaitMs(totals, nowMs);
+  const isNarrowed = chosenTeam() || chosenQueues() || ownPurview().isLimited;
+  const where = isNarrowed ? t.center.inQueues(totals.queues) : t.center.inAllQueues;
   /** @type {[string, View, string, (point: TrendPoint) => number | undefined, number | undefined][]} */
   const tiles = [
     [
       t.figures.waiting,
       alerted(count(totals.waiting), { measure: "waiting" }),
-      t.center.withCallbacks(totals.callbacks),
+      totals.callbacks > 0 ? t.center.withCallbacks(totals.callbacks) : where,
       (point) => point.waiting,
       totals.waiting,
     ],

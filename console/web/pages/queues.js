@@ -2,7 +2,7 @@
 
 import { center, worstFirst } from "../lib/center.js";
 import { field, input } from "../lib/controls.js";
-import { command, count, duration, percent } from "../lib/format.js";
+import { command, count, duration, percent, word } from "../lib/format.js";
 import { queueName } from "../lib/names.js";
 import { address, ask, asked, here } from "../lib/route.js";
 import { may } from "../lib/session.js";
@@ -39,6 +39,9 @@ export function QueuesPage() {
     title: t.queues.title,
     about: t.queues.about,
     command: selected ? command("contact list", { queue: selected }) : "tandem queue list",
+    actions:
+      may("Config.Apply") &&
+      html`<a class="button" href=${address("configuration", { kind: "queue", new: "yes" })}>${t.configuration.create(word("queue"))}</a>`,
   };
   if (!shown) return page(head, loading());
   const rows = worstFirst(shown).filter(

@@ -78,6 +78,13 @@ export function Bell() {
   }, []);
   const total = alertsTotal + attention.length;
   const isRed = alerts[0]?.level === "red" || attention.some((call) => call.kind === "emergency");
+  // Two rules may warn of the same thing. The node sends the worse alert first.
+  const isFirstOfItsKind = (/** @type {Alert} */ alert) =>
+    alert ===
+    alerts.find(
+      (other) => other.measure === alert.measure && other.agent === alert.agent && other.queue === alert.queue,
+    );
+  const listed = alerts.filter(isFirstOfItsKind).slice(0, ALERTS_SHOWN);
   /** @param {Attention} call */
   const ofCall = ({ kind, contact, agent, for_ms }) => html`
     <li key="${kind} ${contact}" class="row nowrap">
@@ -97,9 +104,12 @@ export function Bell() {
       </summary>
       <div class="card"><div class="body">
         <ul class="list">
-          ${attention.map(ofCall)}${alerts.slice(0, ALERTS_SHOWN).map(ofAlert)}
+          ${attention.map(ofCall)}${listed.map(ofAlert)}
           ${total === 0 && html`<li class="muted">${t.alerts.quiet}</li>`}
-          <li><a href=${address("alerts")}>${t.alerts.toRules}</a></li>
+          <li class="row">
+            <a class="grow" href=${address("alerts")}>${t.alerts.toRules}</a>
+            ${alertsTotal > listed.length && html`<span class="muted">${t.common.andMore(alertsTotal - listed.length)}</span>`}
+          </li>
         </ul>
       </div></div>
     </details>`;

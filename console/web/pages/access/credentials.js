@@ -6,7 +6,6 @@ import {
   button,
   cancel,
   checkbox,
-  closeDialog,
   confirmed,
   dialogForm,
   field,
@@ -14,6 +13,7 @@ import {
   input,
   openDialog,
   optionsOf,
+  Secret,
   select,
 } from "../../lib/controls.js";
 import { count, dateAndTime, NONE, word } from "../../lib/format.js";
@@ -61,7 +61,7 @@ export function grantFields(grant, set, roles = ROLES) {
   const purview = html`
     ${several("team", t.teams.onlyTeams, teams, (teams) => set({ ...grant, teams }))}
     ${several("queue", t.teams.onlyQueues, queues, (queues) => set({ ...grant, queues }))}
-    <p class="hint">${t.teams.purviewHint}</p>`;
+    <p class="hint after-boxes">${t.teams.purviewHint}</p>`;
   const right = (/** @type {string} */ name) =>
     checkbox(word(name), grant.rights.includes(name), (isOn) =>
       set({ ...grant, rights: [...grant.rights.filter((other) => other !== name), ...(isOn ? [name] : [])] }),
@@ -107,7 +107,7 @@ function UserForm({ user, known }) {
   return dialogForm(
     { submit: t.common.save, run },
     html`
-    ${!user && field(t.common.name, input(name, setName, { required: true }))}
+    ${!user && field(t.common.name, input(name, setName, { required: true }), t.access.nameHint)}
     ${grantFields(grant, setGrant)}
     ${field(t.signIn.password, input(password, setPassword, { type: "password", minlength: 12, required: !user, autocomplete: "new-password" }), user ? t.access.keepPassword : t.access.passwordHint)}`,
   );
@@ -190,7 +190,7 @@ function TokenForm() {
   const [days, setDays] = useState("365");
   const [token, setToken] = useState("");
   if (token)
-    return html`${notice(grant.role === "wallboard" ? t.wall.onlyOnce : t.access.onlyOnce, "warn")}<code class="secret">${grant.role === "wallboard" ? wallLink(token) : token}</code><p>${button(t.common.close, closeDialog)}</p>`;
+    return html`${notice(grant.role === "wallboard" ? t.wall.onlyOnce : t.access.onlyOnce, "warn")}<${Secret} text=${grant.role === "wallboard" ? wallLink(token) : token} />`;
   const run = async () =>
     setToken(
       (await once("Tokens.Create", { name: name.trim(), grant, lasts_ms: Number(days) * DAY_MS, tenant: tenant() }))

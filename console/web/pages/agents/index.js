@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { alerted } from "../../lib/alerts.js";
 import { change } from "../../lib/api.js";
 import { center } from "../../lib/center.js";
-import { action, confirmed, field, input, optionsOf, select } from "../../lib/controls.js";
+import { action, button, confirmed, field, input, optionsOf, select } from "../../lib/controls.js";
 import { command, count, duration, NONE, reasonWords, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFilter } from "../../lib/pickers.js";
@@ -17,6 +17,7 @@ import { chosenTeam, narrowing, teamName, teams } from "../../lib/teams.js";
 import { badge, card, empty, facts, html, loaded, page, panel } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { superviseButtons } from "../contacts/supervise.js";
+import { openPersonForm } from "../people/person.js";
 import { manyActions, selectColumn } from "./many.js";
 
 /** @import { Agent } from "../../../api" */
@@ -166,6 +167,7 @@ export function AgentsPage() {
     {
       title: t.agents.title,
       command: selected ? command("agent show", { "": selected }) : command("agent list", { team: chosenTeam() }),
+      actions: may("Config.Apply") && button(t.people.add, openPersonForm),
     },
     html`
       <div class="filters">

@@ -92,7 +92,7 @@ function changed(settings, { what, name, level }) {
  * @param {string[]} names
  * @param {Change} change
  */
-async function planSettings(names, change) {
+export async function planSettings(names, change) {
   const definition = (await call("Settings.Describe", {})).kinds.find((kind) => kind.key === "agent");
   const documentFor = async (/** @type {string} */ name) => {
     const { json } = await call("Settings.Show", {

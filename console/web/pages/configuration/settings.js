@@ -15,6 +15,7 @@ import { openPersonForm } from "../people/person.js";
 import { titled } from "./editor.js";
 import { Flows } from "./flow/index.js";
 import { AGENTS_LISTED, KINDS } from "./kinds.js";
+import { Members } from "./members.js";
 import { Existing, Thing } from "./thing.js";
 
 /** @import { Column } from "../../lib/table.js" */
@@ -78,9 +79,12 @@ export function Settings() {
   });
   const link = (/** @type {string} */ one) => html`
     <li key=${one}><a href=${address("configuration", { kind: one })} aria-current=${one === kind && "true"}>${t.settings.kinds[one]?.[0]}</a></li>`;
-  const title = isNew ? t.configuration.create(word(kind)) : `${word(kind)} ${displayName(kind, name)}`;
+  const shownName = displayName(kind, name);
+  const ofExisting = shownName.startsWith(`${word(kind)} `) ? shownName : `${word(kind)} ${shownName}`;
+  const title = isNew ? t.configuration.create(word(kind)) : ofExisting;
+  const members = kind === "team" && !isNew && html`<${Members} key=${name} team=${name} />`;
   return html`<div class="master">
     ${card({}, html`<nav aria-label=${t.configuration.kind}><ul class="names">${kinds.map(link)}</ul></nav>`)}
-    ${isNew || name ? card({ title }, thing) : html`<${Things} key=${kind} kind=${kind} />`}
+    ${isNew || name ? html`<div class="stack">${card({ title }, thing)}${members}</div>` : html`<${Things} key=${kind} kind=${kind} />`}
   </div>`;
 }

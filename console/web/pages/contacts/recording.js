@@ -1,23 +1,26 @@
 // One recording: both channels drawn, what happened when, and what an administrator may do with it.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { change, currentNode, failureOf, post } from "../../lib/api.js";
+import { call, change, currentNode, failureOf, post } from "../../lib/api.js";
 import { action, button, dialogForm, field, input, openDialog } from "../../lib/controls.js";
 import { samplesOf, wav } from "../../lib/files.js";
 import { dateAndTime, duration, word } from "../../lib/format.js";
-import { useCall } from "../../lib/reading.js";
+import { displayName } from "../../lib/pickers.js";
+import { useCall, useReading } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { messages } from "../../lib/stream.js";
 import { badge, card, facts, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 
-/** @import { Recording } from "../../../api" */
+/** @import { Explanation, Recording } from "../../../api" */
 /** @typedef {{ url: string, said: number[], heard: number[] }} Sound */
 
 const BARS = 200;
 const SAMPLES_PER_MS = 8;
 const FETCHED_WITHIN_MS = 300_000;
+/** How far a recording's beginning may lie outside the events of its contact. */
+const SLACK_MS = 60_000;
 
 /**
  * Fetches the audio, and finds the loudest sample of each channel for each bar.
@@ -81,7 +84,7 @@ function Playback({ recording }) {
       ${recording.marks.map(
         ({ kind, name, from_ms, to_ms }) => html`
         <li>
-          <span>${names[kind] ?? kind} <span class="muted">${name}</span></span>
+          <span>${names[kind] ?? kind} <span class="muted">${displayName(kind, name)}</span></span>
           <span class="track" aria-hidden="true"><i class=${kind === "agent" ? "talk" : kind} style=${{ left: share(from_ms), width: share(to_ms - from_ms) }} /></span>
           <span class="number">${duration(to_ms - from_ms)}</span>
         </li>`,
@@ -150,4 +153,38 @@ function recordingCard(recording) {
 export function RecordingOf({ id }) {
   const shown = useCall("Recordings.Show", { id, tenant: tenant() }, { everyMs: 3_000 });
   return shown.failure?.code === "not_found" || !(shown.data || shown.failure) ? null : loaded(shown, recordingCard);
+}
+
+/**
+ * Whether a contact has a recording. Its story does not say so, and the browser logs an error for each question about a
+ * missing one, so the list of that time is asked first.
+ * @param {Explanation} story
+ * @param {AbortSignal} signal
+ */
+async function isRecorded({ contact, story, story_is_cut }, signal) {
+  if (!contact) return false;
+  if (["on", "paused"].includes(contact.oversight?.recording ?? "")) return true;
+  const [first, last] = story_is_cut ? [] : [story[0], story.at(-1)];
+  const time = {
+    from_utc_ms: first ? first.utc_ms - SLACK_MS : 0,
+    to_utc_ms: last && contact.state === "ended" ? last.utc_ms + SLACK_MS : 0,
+  };
+  const page = await call("Recordings.List", { ...time, tenant: tenant() }, signal);
+  if (page.recordings.some((recording) => recording.contact === contact.id)) return true;
+  if (page.next_page_token === "" && !page.incomplete) return false;
+  try {
+    await call("Recordings.Show", { id: contact.id, tenant: tenant() }, signal);
+    return true;
+  } catch (error) {
+    if (failureOf(error).code === "not_found") return false;
+    throw error;
+  }
+}
+
+/** @param {{ story: Explanation }} props */
+export function RecordingIfAny({ story }) {
+  const { id, state, oversight } = story.contact ?? {};
+  const found = useReading([id, state, oversight?.recording], (signal) => isRecorded(story, signal));
+  // After a failure, the recording's own card tries again and says what is wrong.
+  return (found.data || found.failure) && html`<${RecordingOf} id=${id} />`;
 }

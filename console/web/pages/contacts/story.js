@@ -12,7 +12,7 @@ import { card, facts, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { contactActions, contactState } from "./live.js";
 import { OutcomeForm } from "./outcome.js";
-import { RecordingOf } from "./recording.js";
+import { RecordingIfAny } from "./recording.js";
 import { Supervise } from "./supervise.js";
 
 /** @import { Event, Explanation } from "../../../api" */
@@ -127,12 +127,13 @@ function why({ contact, decision, failed_offers, agents, ahead }) {
       cell: (/** @type {Explanation["agents"][0]} */ row) => row.detail || word(row.why),
     },
   ];
+  const isUndecided = !decision && contact?.state === "ended";
   return html`
     ${contact?.state === "queued" && html`<p>${t.story.ahead(ahead)}</p>`}
     ${decision && html`<p>${t.story.decision({ ...decision, agent: agentName(decision.agent), next_agent: agentName(decision.next_agent), strategy: word(decision.strategy) }, duration(decision.idle_ms))}</p>`}
     ${failed_offers.map((offer) => html`<p>${t.story.failedOffer(agentName(offer.agent), word(offer.how))}</p>`)}
-    ${!decision && contact?.state === "ended" && !contact.agent && html`<p>${t.story.neverOffered}</p>`}
-    ${agents.length > 0 && html`<details><summary>${t.story.eachAgent}</summary>${table({ label: t.story.eachAgent, columns, rows: agents, id: (row) => `${agents.indexOf(row)}`, none: "" })}</details>`}`;
+    ${isUndecided && html`<p>${contact.agent ? t.story.noDecision : t.story.neverOffered}</p>`}
+    ${!isUndecided && agents.length > 0 && html`<details><summary>${t.story.eachAgent}</summary>${table({ label: t.story.eachAgent, columns, rows: agents, id: (row) => `${agents.indexOf(row)}`, none: "" })}</details>`}`;
 }
 
 /** @param {{ id: string, queue: string, code: string, note: string }} props */
@@ -170,15 +171,19 @@ export function Story({ id }) {
     const isLive = !["ended", "in-flow"].includes(contact.state);
     const mayJudge = may("Contacts.SetOutcome") && contact.queue !== "";
     const hasVoicemail = contact.visit?.voicemail_ms !== undefined && may("Contacts.GetVoicemail");
+    const mayBeRecorded = contact.channel === "voice" && (!isLive || contact.oversight?.recording);
+    const hasEnded = contact.state === "ended";
     return html`
       ${facts([
-        [t.common.state, contact.state === "ended" ? word(contact.end_reason) : contactState(contact)],
+        [t.common.state, hasEnded ? word(contact.end_reason) : contactState(contact)],
         [t.contacts.channel, word(contact.channel)],
         [t.contacts.direction, word(contact.direction)],
         [t.contacts.caller, contact.caller],
         [t.contacts.called, contact.called],
         [t.common.queue, [...contact.visited, contact.queue].map(queueName).join(" → ")],
         [t.common.agent, agentName(contact.agent)],
+        [t.contacts.waited, hasEnded ? duration(contact.waited_ms) : ""],
+        [t.contacts.talked, hasEnded && contact.talked_ms > 0 ? duration(contact.talked_ms) : ""],
         [t.story.cameIn, contact.ingress_site],
         [
           t.story.encryption,
@@ -201,7 +206,7 @@ export function Story({ id }) {
       ])}
       ${isLive && may("Contacts.Place") && html`<p class="row">${contactActions(contact)}</p>`}
       <${Supervise} contact=${contact} />
-      ${contact.channel === "voice" && (!isLive || contact.oversight?.recording) && may("Recordings.Show") && html`<${RecordingOf} id=${id} />`}
+      ${mayBeRecorded && may("Recordings.Show") && html`<${RecordingIfAny} story=${story} />`}
       ${card({ title: t.story.timeline }, html`${story.story_is_cut && notice(t.story.isCut, "warn")}${timeline(story)}`)}
       ${contact.queue && (!isPlaced(contact.direction) || contact.offers > 0) && card({ title: t.story.why }, why(story))}
       ${trail.length > 0 && card({ title: t.story.trail }, html`<ol class="events">${trail.map((mark) => html`<li><span class="muted">${duration(mark.at_ms)}</span> ${mark.text}</li>`)}</ol>`)}

@@ -11,6 +11,7 @@ import { t } from "../../texts.js";
 import { testTrunk } from "../cluster.js";
 import { openPersonForm } from "../people/person.js";
 import { CarrierForm, CountryForm, HoursForm, NumberForm, QueueForm } from "./forms.js";
+import { Refused } from "./refused.js";
 
 /** @import { View } from "../../lib/ui.js" */
 
@@ -92,7 +93,7 @@ function steps({ countries, trunks, queues, calendars, numbers, agents }) {
     return html`
       <li key=${step} class="row nowrap ${made.length > 0 ? "good" : ""}">
         <span class="mark" role="img" aria-label=${made.length > 0 ? t.firstRun.done : t.firstRun.open}>${made.length > 0 ? "✓" : all.slice(0, at + 1).filter(([, own]) => own).length}</span>
-        <span class="grow"><span class="strong">${title}</span> <span class="muted">${said || (step === "call" && numbers[0] ? t.firstRun.callNow(numbers[0]) : about)}</span></span>
+        <span class="grow"><span class="strong">${title}</span> <span class="muted">${said || (step === "call" && numbers[0] ? t.firstRun.callNow(numbers[0]) : about)}</span>${step === "call" && numbers.length > 0 && html`<${Refused} />`}</span>
         ${doing}
       </li>`;
   });

@@ -107,7 +107,7 @@ export function comparison(sites, preview, forecast) {
     </table>
     <p class="hint">
       ${preview && html`<span class="key soft">${t.rebalance.without}</span><span class="key accent">${t.rebalance.withPlan}</span>`}
-      ${forecast.data && t.rebalance.basis(Math.round(horizon_ms / 60_000), count(arrivals), Math.round(arrived_within_ms / 60_000))}
+      ${forecast.data && (arrivals === 0 ? t.rebalance.basisNone : t.rebalance.basis(Math.round(horizon_ms / 60_000), count(arrivals), Math.round(arrived_within_ms / 60_000)))}
     </p>
     ${forecast.isCurrent && forecast.failure && !preview?.failure && notice(forecast.failure.message, "warn")}
     ${changed.length > 0 && html`<details><summary>${t.rebalance.byQueue}</summary>${table({ label: t.rebalance.byQueue, columns: PLACES, rows: changed, id: (place) => `${place.queue} ${place.site}`, none: "" })}</details>`}`;

@@ -161,8 +161,17 @@ function charts(rows, periodOf, isOfStaff, isOutgoing) {
 /** @type {(text: string, to: string | undefined) => import("../../lib/ui.js").View} */
 const linked = (text, to) => (to ? html`<a href=${to}>${text}</a>` : text);
 
-/** @type {(now: number | undefined, before: number | undefined) => string} */
-const trend = (now = 0, before = 0) => (now > before ? "↑" : now < before ? "↓" : "=");
+/**
+ * How a figure compares with the period before. A difference that rounding hides is none.
+ * @param {Field} field
+ * @param {Row} now
+ * @param {Row} before
+ */
+function comparison(field, now, before) {
+  const earlier = shown(field)(before[field]);
+  if (earlier === shown(field)(now[field])) return t.reports.unchanged;
+  return t.reports.before((now[field] ?? 0) > (before[field] ?? 0) ? "↑" : "↓", earlier);
+}
 
 /**
  * @param {Figure[]} figures
@@ -280,10 +289,11 @@ function Figures() {
           cell: (/** @type {Row} */ row) => row.team?.split(" ").map(teamName).join(", "),
         };
       const began = { title: t.reports.period, cell: periodOf };
+      const hasLinks = ["queue", "agent", "team", "tenant"].includes(kindOf(subject));
       /** @type {Link} */
       const link = (field, own) => {
         const filters = (isOutgoing ? OUTGOING_FILTERS : CONTACT_FILTERS)[field];
-        if (!filters || !["queue", "agent", "team", "tenant"].includes(kindOf(subject))) return "";
+        if (!filters || !hasLinks) return "";
         return address("contacts", {
           tab: "ended",
           from,
@@ -302,14 +312,14 @@ function Figures() {
       <div class="tile">
         <p class="name">${title}</p>
         <p class="value">${linked(shown(field)(total[field]), link(field, name))}</p>
-        ${before && html`<p class="muted">${t.reports.before(trend(total[field], before[field]), shown(field)(before[field]))}</p>`}
+        ${before && html`<p class="muted">${comparison(field, total, before)}</p>`}
       </div>`;
       return html`
       ${isIncomplete && notice(t.common.incomplete, "warn")}
       <div class="tiles">${figures.slice(0, 5).map(tile)}</div>
       ${before && html`<p class="hint">${t.reports.comparedWith(since)}</p>`}
       ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
-      ${card({ title: t.reports.byName(kind), isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, teamColumn, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
+      ${card({ title: t.reports.byName(kind), about: hasLinks ? t.reports.toContacts : "", isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, teamColumn, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
       ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
       ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
     },

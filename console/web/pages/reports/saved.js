@@ -81,6 +81,7 @@ function ReportForm({ report, known }) {
       .split(/[,;]/)
       .map((one) => one.trim())
       .filter(Boolean);
+    if (timing !== "" && mail_to.length === 0 && webhook === "") throw new Error(t.savedReports.needsReceiver);
     const saved = { name, title, subject, only, team, by, time_zone, period, at, calendar, mail_to, webhook };
     await change("SavedReports.Put", { report: saved, tenant: tenant() });
     return t.savedReports.saved(title);
@@ -174,7 +175,7 @@ const COLUMNS = [
 ];
 
 export function SavedReports() {
-  const none = empty(t.savedReports.none, t.savedReports.noneAdvice);
+  const none = empty(t.savedReports.none, html`<a href=${address("reports")}>${t.savedReports.noneAdvice}</a>`);
   const rows = loaded(useSaved(10_000), ({ reports }) =>
     table({ label: t.savedReports.title, columns: COLUMNS, rows: reports, id: (report) => report.name, none }),
   );

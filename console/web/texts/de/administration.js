@@ -148,6 +148,7 @@ export const access = {
   expired: "Abgelaufen",
   expires: "Läuft ab",
   keepPassword: "Leer lassen, um das Passwort zu behalten. Speichern beendet die Sitzungen.",
+  nameHint: "Der Name zum Anmelden, ohne Leerzeichen: amy oder eine E-Mail-Adresse.",
   newToken: "Neues Token",
   noPassword: "Kein Passwort",
   noTokens: "Es gibt kein Token",

@@ -75,6 +75,8 @@ export const center = {
   busyOf: (busy, all) => `Kontakte: ${busy}, im Dienst: ${all}`,
   carriersFail:
     "Die Netzbetreiber antworten nicht, daher kommt vielleicht kein Anruf durch. Sagen Sie es dem Betreiber des Clusters.",
+  inAllQueues: "in allen Warteschlangen",
+  inQueues: (amount) => `in ${some(amount, "Warteschlange", "Warteschlangen")}`,
   inTime: "Alles in Ordnung: Niemand wartet länger als die Zielzeit seiner Warteschlange.",
   isNew: "Der Cluster läuft und hat noch keine Warteschlange.",
   isNewAdvice: "Sobald er eine Warteschlange, eine Rufnummer und Agenten hat, zeigt diese Seite sie live.",
@@ -104,7 +106,7 @@ export const center = {
       ? "1 Agent ist bereit, aber sein Telefon ist nicht registriert."
       : `${amount.toLocaleString()} Agenten sind bereit, aber ihre Telefone sind nicht registriert.`,
   withoutRelay: (nodes) => `Bei ${listed(nodes)} wird kein neuer Anruf angenommen, weil das Relay nicht antwortet.`,
-  withCallbacks: (amount) => (amount > 0 ? `davon ${some(amount, "Rückruf", "Rückrufe")}` : "in allen Warteschlangen"),
+  withCallbacks: (amount) => `davon ${some(amount, "Rückruf", "Rückrufe")}`,
   worstFirst: "Warteschlangen, die schlechteste zuerst",
 };
 
@@ -239,6 +241,7 @@ export const story = {
   failedOffer: (agent, how) => `Ein Angebot an ${agent} blieb erfolglos: ${how}.`,
   isCut: "Der Verlauf ist zu lang, um ihn ganz zu zeigen.",
   neverOffered: "Er endete, bevor ein Agent für ihn frei war.",
+  noDecision: "Zu ihm ist keine Entscheidung verzeichnet.",
   noEvents: "Seine Ereignisse werden nicht mehr aufbewahrt.",
   reason: "Grund",
   stages: {
@@ -348,6 +351,8 @@ export const reports = {
   },
   removed: "(entfernt)",
   subject: "Zahlen je",
+  toContacts: "Eine unterstrichene Zahl führt zu ihren Kontakten.",
+  unchanged: "unverändert",
 };
 
 /** @type {Texts["calling"]} */
@@ -437,4 +442,15 @@ export const desk = {
   whose: "Wessen Arbeitsplatz?",
   whoseAbout: "Sie sehen, was der Agent sieht, und handeln in seinem Namen.",
   withheld: "Nummer unterdrückt",
+};
+
+/** @type {Texts["refusedCalls"]} */
+export const refusedCalls = {
+  byRule: (queue) => `Eine Regel von ${queue} hat den Anrufer abgewiesen.`,
+  closed: (queue) => `${queue} war geschlossen; prüfen Sie die Öffnungszeiten.`,
+  full: (queue) => `${queue} war voll, oder das Kontingent des Mandanten war erreicht.`,
+  today: (amount) => `Heute abgewiesene Anrufe: ${amount}.`,
+  unavailable: (site) => `Der Standort ${site} konnte keine Anrufe annehmen; siehe Cluster.`,
+  uncounted:
+    "Abgewiesene Anrufe erscheinen hier. Fehlt einer, prüfen Sie die Adresse des Netzbetreibers und die Nummer, die er sendet.",
 };

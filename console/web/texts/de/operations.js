@@ -78,6 +78,7 @@ export const rebalance = {
   apply: "Anwenden",
   basis: (minutes, arrivals, within) =>
     `Eine Prognose für ${minutes} min, wenn Kontakte so kommen wie die ${arrivals} der letzten ${within} min.`,
+  basisNone: "Zuletzt kam kein Kontakt, daher fehlt der Prognose die Grundlage.",
   began: "Beginn",
   byQueue: "Nach Warteschlange",
   calendar: "Kalender",

@@ -51,6 +51,7 @@ export const words = {
   diverged: "Abgewichen",
   drained: "Geleert",
   draining: "Wird geleert",
+  elsewhere: "Anderweitig beschäftigt",
   email: "E-Mail",
   "ended-in-flow": "Im Ablauf beendet",
   engineer: "Techniker",

@@ -146,6 +146,7 @@ export const access = {
   expired: "Expired",
   expires: "Expires",
   keepPassword: "Leave it empty to keep their password. Saving ends their sessions.",
+  nameHint: "What they type to sign in, without spaces: amy, or an e-mail address.",
   newToken: "New token",
   noPassword: "No password",
   noTokens: "There is no token",

@@ -71,6 +71,8 @@ export const center = {
   /** @type {Text} */ allQueues: (amount) => `All ${amount} queues`,
   /** @type {Text2} */ busyOf: (busy, all) => `${busy} contacts, ${all} agents at work`,
   carriersFail: "The carriers do not answer, so no call may get through. Tell whoever runs the cluster.",
+  inAllQueues: "in all queues",
+  /** @type {Amount} */ inQueues: (amount) => `in ${some(amount, "queue")}`,
   inTime: "All is well: nobody is waiting longer than their queue's target.",
   isNew: "The cluster runs, and has no queue yet.",
   isNewAdvice: "Once it has a queue, a number and agents, this page shows them live.",
@@ -103,7 +105,7 @@ export const center = {
       : `${some(amount, "agent")} are ready, but their phones are not registered.`,
   /** @type {(nodes: string[]) => string} */
   withoutRelay: (nodes) => `No new call is taken at ${listed(nodes)}, because the relay does not answer.`,
-  /** @type {Amount} */ withCallbacks: (amount) => (amount > 0 ? `with ${some(amount, "callback")}` : "in all queues"),
+  /** @type {Amount} */ withCallbacks: (amount) => `with ${some(amount, "callback")}`,
   worstFirst: "Queues, the worst first",
 };
 
@@ -235,6 +237,7 @@ export const story = {
   /** @type {Text2} */ failedOffer: (agent, how) => `An offer to ${agent} came to nothing: ${how.toLowerCase()}.`,
   isCut: "The story is too long to be told whole.",
   neverOffered: "It ended before any agent was free for it.",
+  noDecision: "No decision about it is on record.",
   noEvents: "Its events are no longer kept.",
   reason: "Reason",
   stages: {
@@ -337,6 +340,8 @@ export const reports = {
   },
   removed: "(removed)",
   subject: "Figures of",
+  toContacts: "An underlined figure leads to its contacts.",
+  unchanged: "unchanged",
 };
 
 export const calling = {
@@ -424,4 +429,14 @@ export const desk = {
   whose: "Whose desk?",
   whoseAbout: "You see what the agent sees, and act in their name.",
   withheld: "Number withheld",
+};
+
+export const refusedCalls = {
+  /** @type {Text} */ byRule: (queue) => `A rule of ${queue} sent the caller away.`,
+  /** @type {Text} */ closed: (queue) => `${queue} was closed; check its opening hours.`,
+  /** @type {Text} */ full: (queue) => `${queue} was full, or the tenant had reached its quota.`,
+  /** @type {Text} */ today: (amount) => `Calls refused today: ${amount}.`,
+  /** @type {Text} */ unavailable: (site) => `The site ${site} could not take calls; see Cluster.`,
+  uncounted:
+    "Refused calls appear here. If a failed call does not, check the carrier's address and the number that it sends.",
 };

@@ -37,6 +37,7 @@ export const words = {
   diverged: "Diverged",
   drained: "Drained",
   draining: "Draining",
+  elsewhere: "Busy elsewhere",
   email: "E-mail",
   "ended-in-flow": "Ended in a flow",
   engineer: "Engineer",

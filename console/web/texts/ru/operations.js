@@ -78,6 +78,7 @@ export const rebalance = {
   apply: "Применить",
   basis: (minutes, arrivals, within) =>
     `Прогноз на ${minutes} мин при том же потоке, что за последние ${within} мин (обращений: ${arrivals}).`,
+  basisNone: "В последнее время обращений не было, прогноз строить не из чего.",
   began: "Начало",
   byQueue: "По очередям",
   calendar: "Календарь",

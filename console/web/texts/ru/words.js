@@ -51,6 +51,7 @@ export const words = {
   diverged: "Расхождение",
   drained: "Разгружена",
   draining: "Разгружается",
+  elsewhere: "Занят другим",
   email: "Письмо",
   "ended-in-flow": "Завершено в сценарии",
   engineer: "Инженер",
