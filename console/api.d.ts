@@ -203,7 +203,8 @@ export interface ContactPlacedReply { }
 export interface CallBackRequest { id: string; to: string; idempotency_key: string; tenant: string; }
 export interface CallBackReply { }
 export interface IntervalsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); queue: string; last: number; tenant: string; agent: string; agents: boolean; from_utc_ms: number; to_utc_ms: number; page_size: number; page_token: string; }
-export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; outgoing: OutgoingInterval[]; kept_from_utc_ms: number; }
+export interface IntervalsReply { as_of?: AsOf; interval_ms: number; queues: QueueInterval[]; sites: SiteInterval[]; agents: AgentInterval[]; next_page_token: string; incomplete: boolean; outgoing: OutgoingInterval[]; kept_from_utc_ms: number; reasons: ReasonInterval[]; }
+export interface ReasonInterval { start_utc_ms: number; name: string; reason: string; contacts: number; time_ms: number; }
 export interface ReportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; subject: string; name: string; from_utc_ms: number; to_utc_ms: number; by: string; time_zone: string; together: boolean; page_token: string; team: string; }
 export interface QueueInterval { start_ms: number; queue: string; offered: number; answered: number; answered_in_time: number; abandoned: number; abandoned_in_time: number; abandoned_short: number; ended_waiting: number; turned_away: number; wait_answered_ms: number; wait_abandoned_ms: number; wait_max_ms: number; handled: number; talk_ms: number; wrap_up_ms: number; offers: number; offers_failed: number; requeued: number; service_level_ppm?: number; service_level_2_ppm?: number; speed_of_answer_ms?: number; handle_time_ms?: number; overflowed_in: number; overflowed_out: number; refused_full: number; refused_closed: number; refused_away: number; ringing_ms: number; ring_time_ms?: number; callbacks: number; called_back: number; hold_ms: number; start_utc_ms: number; }
 export interface SiteInterval { start_ms: number; site: string; answered: number; from_elsewhere: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; refused_unavailable: number; }
@@ -274,7 +275,7 @@ export interface RemoveTenantReply { }
 export interface ConfigDocument { name: string; text: string; }
 export interface ConfigPlanRequest { documents: ConfigDocument[]; prune: boolean; version?: number; tenant: string; }
 export interface ConfigPlan { as_of?: AsOf; base_version: number; problems: ConfigProblem[]; changes: ConfigChange[]; impact?: ConfigImpact; warnings: ConfigProblem[]; new_skills: string[]; summary: string; flows: ConfigFlowImpact[]; }
-export interface ConfigProblem { file: string; line: number; column: number; message: string; }
+export interface ConfigProblem { file: string; line: number; column: number; message: string; lacks_emergency_trunk: boolean; }
 export interface ConfigChange { kind: string; name: string; action: string; fields: ConfigFieldChange[]; file: string; line: number; }
 export interface ConfigFieldChange { key: string; before?: string; after?: string; }
 export interface ConfigImpact { offered: number; stranded: number; moved: number; overflowed: number; ended: number; queues: ConfigQueueImpact[]; more_follows: boolean; }
@@ -419,7 +420,7 @@ export interface Team { name: string; display_name: string; parent: string; agen
 export interface RemoveTeamRequest { name: string; idempotency_key: string; tenant: string; }
 export interface BoardRequest { tenant: string; team: string; queues: string[]; }
 export interface BoardReply { as_of?: AsOf; tiles: Tile[]; states: Record<string, number>; }
-export interface Tile { agent: string; display_name: string; team: string; work: string; reason: string; in_state_ms: number; contact: string; queue: string; on_hold_ms?: number; lacks_phone: boolean; asks_for_help: boolean; level: string; }
+export interface Tile { agent: string; display_name: string; team: string; work: string; reason: string; in_state_ms: number; contact: string; queue: string; on_hold_ms?: number; lacks_phone: boolean; asks_for_help: boolean; level: string; then: string; }
 export interface ListAlertsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface AlertList { alerts: Alert[]; total: number; as_of?: AsOf; }
 export interface Alert { rule: string; measure: string; level: string; queue: string; agent: string; team: string; amount: number; since_ms: number; }

@@ -24,10 +24,12 @@ export class Failure extends Error {
   /**
    * @param {string} code
    * @param {string} message
+   * @param {string} [reason] What the API says besides the code.
    */
-  constructor(code, message) {
+  constructor(code, message, reason) {
     super(message);
     this.code = code;
+    this.reason = reason;
   }
 
   /** Whether another node may do better. */
@@ -84,7 +86,7 @@ export async function post(at, name, request, signal) {
   // A wrong password in a form has this code too.
   const isOwnCheck = name.startsWith("Sessions.") && name !== "Sessions.WhoAmI";
   if (code === "unauthenticated" && !isOwnCheck && token === session.value?.token) endSession();
-  throw new Failure(code, forPeople(String(message), reason));
+  throw new Failure(code, forPeople(String(message), reason), reason);
 }
 
 /** @param {unknown} error */

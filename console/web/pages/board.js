@@ -52,7 +52,7 @@ export function Tiles({ tiles, isWall }) {
           <span class="grow strong" title=${name}>${isWall ? name : html`<a href=${address("agents", { agent: tile.agent })}>${name}</a>`}</span>
           ${atLevel(duration(tile.in_state_ms), tile.level)}
         </p>
-        <p class="row nowrap">${stateOf(tile)}<span class="grow muted">${queueName(tile.queue)}</span></p>
+        <p class="row nowrap">${stateOf(tile)}<span class="grow muted">${queueName(tile.queue)}</span>${tile.then && html`<span class="muted" title=${t.agents.afterwards}>→ ${word(tile.then)}</span>`}</p>
         ${!isWall && may("Agents.Release") && html`<p class="row doing">${actionsOf(tile)}</p>`}
       </li>`;
   };

@@ -4,19 +4,22 @@
 //! This runs offline and writes no log entry; the new log starts from its result. `tandem cluster
 //! recover|restore` handles the files and the permission checks.
 
+use serde::{Deserialize, Serialize};
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Readiness},
     entity::{Agent, Contact, EndReason, LoginState},
     time::{Millis, UtcMillis},
+    versions::FORMER_CLUSTER_SINCE,
 };
 
 use crate::{
     access::Token,
     calls::leg::EndCause,
     command::{AdmitNode, Rejection},
-    ids::{ClusterId, ContactId, DiskId, LegId},
+    ids::{ClusterId, ContactId, DiskId, LegId, TenantId},
     machine::Machine,
     node::{Header, NodeState, Verdict},
+    rows::rows,
 };
 
 /// A leg may have been taken over so often since, without this state's knowledge: relays refuse lower epochs.
@@ -34,7 +37,33 @@ pub enum Calls {
     OverButCallbacks,
 }
 
+/// The cluster from whose state this one was founded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerCluster {
+    pub cluster: ClusterId,
+    /// When this one was founded.
+    pub until: UtcMillis,
+}
+
+rows! {
+    FormerCluster by (): |_row| (TenantId::CLUSTER, ()), |()| [0_u8; 0];
+}
+
 impl Machine {
+    /// The cluster that has run this center at a time. What was due before a restore may have been done by the former one.
+    #[must_use]
+    pub fn cluster_at(&self, utc: UtcMillis) -> ClusterId {
+        let former = self.former_cluster.get(&()).filter(|row| utc < row.until);
+        former.map_or(self.header().cluster, |row| row.cluster)
+    }
+
+    /// Notes that this state's cluster ends at this time. [`Self::refounded`] follows.
+    pub fn end_cluster(&mut self, until: UtcMillis) {
+        if self.header().machine_version >= FORMER_CLUSTER_SINCE {
+            self.former_cluster.insert(FormerCluster { cluster: self.header().cluster, until });
+        }
+    }
+
     /// The same center in another cluster, which begins with one node. Everything that was configured stays, so do
     /// lines and statistics. The other members keep their numbers and their names, and have no disk: each
     /// joins again with an empty one, or is removed. What they owned is taken over as after any loss.

@@ -18,6 +18,9 @@ pub const FLOWS_MAX: usize = 2_000;
 pub const TEAMS_PER_TENANT_MAX: usize = 2_000;
 /// Teams above a team. At the limit: refused.
 pub const TEAM_DEPTH_MAX: usize = 16;
+/// Teams that one agent's `supervised_teams` names.
+/// At the limit: refused.
+pub const SUPERVISED_TEAMS_MAX: usize = 100;
 /// Characters of the address that a flow asks.
 pub const URL_LEN_MAX: usize = 500;
 

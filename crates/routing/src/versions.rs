@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 24 } else { 23 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 25 } else { 24 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -150,3 +150,9 @@ pub const SHORT_RETIREMENT_SINCE: u16 = 22;
 pub const STORAGE_SINCE: u16 = 22;
 /// Teams, in figures and records too; grants that are limited to teams and queues; alerts; saved reports.
 pub const TEAMS_SINCE: u16 = 23;
+/// The time of breaks is counted for each reason. Time that is noted for a former team counts once when the clock is corrected.
+pub const BREAK_REASONS_SINCE: u16 = 24;
+/// A supervisor's phone can be limited to teams.
+pub const SUPERVISED_TEAMS_SINCE: u16 = 24;
+/// A restored cluster knows which cluster it was before.
+pub const FORMER_CLUSTER_SINCE: u16 = 24;

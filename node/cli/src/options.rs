@@ -211,8 +211,10 @@ mod tests {
     #[test]
     fn any_letter_begins_a_text() {
         let all = notations(tandem_routing::settings::Kind::Team);
-        let notation =
-            all.iter().find(|it| it.setting.key == "display_name").expect("a display name");
+        let notation = all
+            .iter()
+            .find(|notation| notation.setting.key == "display_name")
+            .expect("a display name");
         for (text, edit) in [
             ("Équipe", Edit::Set("Équipe".into())),
             ("李明", Edit::Set("李明".into())),

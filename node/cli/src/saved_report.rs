@@ -61,7 +61,7 @@ struct Report {
     title: Option<String>,
     /// What it has a row for.
     #[arg(long, value_name = "SUBJECT", default_value = "queue",
-        value_parser = ["queue", "agent", "team", "number", "site", "tenant", "outgoing-queue", "outgoing-agent"])]
+        value_parser = ["queue", "agent", "team", "number", "site", "tenant", "outgoing-queue", "outgoing-agent", "break", "outcome"])]
     of: String,
     /// Only the queue, agent, team, number or site of this name.
     #[arg(long, value_name = "NAME")]

@@ -3,7 +3,8 @@
 use clap::{Args, ValueEnum};
 use jiff::{Timestamp, ZonedDateTime, civil};
 use tandem_proto::api::v1::{
-    IntervalsReply, IntervalsRequest, OutgoingInterval, QueueInterval, ReportRequest, SumsRequest,
+    IntervalsReply, IntervalsRequest, OutgoingInterval, QueueInterval, ReasonInterval,
+    ReportRequest, SumsRequest,
 };
 use tandem_routing::limits::{INTERVAL_MS, INTERVALS_KEPT_MS};
 
@@ -17,7 +18,7 @@ use super::{
         outgoing_cells, queue_cells, seconds, site_cells,
     },
 };
-use tandem_node::rpc::statistics_client::StatisticsClient;
+use tandem_node::{api::add_reasons, rpc::statistics_client::StatisticsClient};
 
 /// Quarters of an hour that are asked for at a time; of all agents one.
 const PAGE_INTERVALS: u32 = 8;
@@ -65,6 +66,12 @@ pub(super) struct Arguments {
     /// Show the calls that agents have placed instead: by queue, or with --agent and --agents by agent.
     #[arg(long, conflicts_with_all = ["subject", "sites", "numbers", "number", "tenants"])]
     outgoing: bool,
+    /// Show for how long each agent was not ready, by the reason.
+    #[arg(long, conflicts_with_all = ["subject", "queue", "teams", "sites", "numbers", "number", "tenants", "outgoing"])]
+    breaks: bool,
+    /// Show how many of each queue's contacts had each outcome. They are counted from the contact records.
+    #[arg(long, conflicts_with_all = ["subject", "agent", "agents", "teams", "sites", "numbers", "number", "tenants", "outgoing", "breaks"])]
+    outcomes: bool,
     /// Add the figures up by these periods, in this computer's time zone or that of TZ. Without --from, hours begin
     /// today, days a week ago, and longer periods with the oldest figures.
     #[arg(long, value_enum, value_name = "PERIOD")]
@@ -203,6 +210,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         let form = (!arguments.csv).then_some(form);
         return block_on(flow_stats::run(&session, subject, &request, form));
     }
+    if arguments.breaks || arguments.outcomes {
+        return print_reasons(&session, &arguments);
+    }
     if arguments.outgoing {
         let name = if of_agents { "agent" } else { "queue" };
         let reply = block_on(report(&session, &arguments, &format!("outgoing-{name}")))?;
@@ -334,6 +344,48 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
+/// Prints breaks by their reason, or contacts by their outcome.
+fn print_reasons(session: &Session, arguments: &Arguments) -> Result<(), CliError> {
+    let reply =
+        block_on(report(session, arguments, if arguments.breaks { "break" } else { "outcome" }))?;
+    let (rows, began) = (reply.reasons.iter(), Began::of(&reply, arguments.by));
+    let time = |row: &ReasonInterval| {
+        if arguments.csv { seconds(Some(row.time_ms)) } else { duration(row.time_ms) }
+    };
+    let first_cells = |row: &ReasonInterval| {
+        if arguments.csv {
+            [cell_of_time(row.start_utc_ms), row.name.clone(), row.reason.clone()]
+        } else {
+            [began.tell(row.start_utc_ms, 0), or_dash(&row.name), or_dash(&row.reason)]
+        }
+    };
+    let of_break = |row| {
+        let [began, agent, reason] = first_cells(row);
+        [began, agent, reason, time(row)]
+    };
+    let of_outcome = |row| {
+        let [began, queue, outcome] = first_cells(row);
+        [began, queue, outcome, row.contacts.to_string(), time(row)]
+    };
+    let form = arguments.connection.output;
+    match (arguments.breaks, arguments.csv) {
+        (true, true) => csv(
+            ["began", "agent", "reason", "not_ready_s"],
+            rows.map(|row| (row.start_utc_ms, of_break(row))),
+        ),
+        (false, true) => csv(
+            ["began", "queue", "outcome", "contacts", "talk_s"],
+            rows.map(|row| (row.start_utc_ms, of_outcome(row))),
+        ),
+        (true, false) => output::print(form, &reply, |_| {
+            output::table(["began", "agent", "reason", "not ready"], rows.map(of_break))
+        }),
+        (false, false) => output::print(form, &reply, |_| {
+            output::table(["began", "queue", "outcome", "contacts", "talk"], rows.map(of_outcome))
+        }),
+    }
+}
+
 /// A report of teams, with their names in the place of the agents'.
 fn as_teams(reply: &IntervalsReply) -> IntervalsReply {
     let mut reply = reply.clone();
@@ -421,7 +473,7 @@ async fn report(
     };
     let mut all = session.look(&request, StatisticsClient::report).await?;
     while !all.next_page_token.is_empty() {
-        if all.queues.len() + all.agents.len() + all.outgoing.len() > ROWS_MAX {
+        if all.queues.len() + all.agents.len() + all.outgoing.len() + all.reasons.len() > ROWS_MAX {
             return Err(CliError::Refused(format!(
                 "{TOO_LONG} {ROWS_MAX} rows; ask for less time, or for longer periods"
             )));
@@ -432,6 +484,7 @@ async fn report(
         all.sites.extend(page.sites);
         all.agents.extend(page.agents);
         all.outgoing.extend(page.outgoing);
+        add_reasons(&mut all.reasons, page.reasons);
         (all.next_page_token, all.incomplete) =
             (page.next_page_token, all.incomplete || page.incomplete);
     }
@@ -439,8 +492,9 @@ async fn report(
         && let Some(kept_from) = local(all.kept_from_utc_ms)
     {
         output::say(&format!(
-            "note: figures from before {} are no longer kept; [node] figures_days sets how long they stay",
-            kept_from.strftime("%Y-%m-%d %H:%M")
+            "note: figures from before {} are no longer kept; [node] {} sets how long they stay",
+            kept_from.strftime("%Y-%m-%d %H:%M"),
+            if arguments.outcomes { "history_days" } else { "figures_days" }
         ));
     }
     if all.incomplete {
@@ -452,7 +506,13 @@ async fn report(
         && all.queues.is_empty()
         && all.agents.is_empty()
         && all.outgoing.is_empty()
+        && all.reasons.is_empty()
     {
+        let subject = match subject {
+            "break" => "agent",
+            "outcome" => "queue",
+            other => other,
+        };
         output::say(&format!(
             "note: nothing was counted for {subject} {} in this time; is it spelled so?",
             request.name
@@ -467,6 +527,7 @@ async fn report(
         names
             .chain(all.agents.iter_mut().map(|row| &mut row.agent))
             .chain(all.outgoing.iter_mut().map(|row| &mut row.name))
+            .chain(all.reasons.iter_mut().map(|row| &mut row.name))
             .for_each(|name| "(all)".clone_into(name));
     }
     Ok(all)

@@ -55,7 +55,7 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove a team that has no agents and no teams below it. Its figures and records stay.
+    /// Remove a team that has no agents, no teams below it, and nobody limited to it. Its figures and records stay.
     #[command(after_help = "Example:\n  tandem team remove north")]
     Remove {
         /// Name of the team.

@@ -135,6 +135,10 @@ pub(super) fn refusal(rejection: &Rejection) -> Status {
         | Rejection::Conversation(Refusal::Queue(QueueRejection::QueueMustHaveRoom(..))) => {
             Reason::QueueFull
         }
+        Rejection::Queue(QueueRejection::AgentMustExist(_))
+        | Rejection::Conversation(Refusal::Queue(QueueRejection::AgentMustExist(_))) => {
+            Reason::UnknownAgent
+        }
         Rejection::Conversation(Refusal::LimitIsReached { .. }) => Reason::LimitReached,
         Rejection::Conversation(Refusal::Banned(
             Ban::Prefix { .. } | Ban::Class { .. } | Ban::DoNotCall(_) | Ban::NotGranted(_),

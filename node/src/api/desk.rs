@@ -158,7 +158,10 @@ impl Desk for Api {
                         Kind::Agent => view.agent_named(&name).is_some(),
                         _ => view.sees_queue(text),
                     };
-                    let shown = display_name(view, kind, setting, &name).filter(|_| is_seen)?;
+                    if !is_seen {
+                        return None;
+                    }
+                    let shown = display_name(view, kind, setting, &name)?;
                     Some((text.clone(), shown.to_owned()))
                 };
                 names.iter().filter_map(shown).collect()
@@ -272,10 +275,11 @@ impl Api {
         }
         if is_personal {
             let caller = row.caller.expose();
-            let visible = view.visible.filter(|_| contact.direction == "internal");
-            visible
-                .map_or(caller, |visible| visible.callee(caller))
-                .clone_into(&mut contact.caller);
+            let shown = match view.visible {
+                Some(visible) if contact.direction == "internal" => visible.callee(caller),
+                _ => caller,
+            };
+            shown.clone_into(&mut contact.caller);
         }
         let trail = view.machine.visits().get(&row.id).into_iter().flat_map(|visit| &visit.trail);
         let typed = trail.filter_map(|(_, mark)| match mark {

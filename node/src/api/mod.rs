@@ -37,6 +37,7 @@ pub(crate) mod webhooks;
 
 pub use batch::BATCH_MAX;
 pub use center::callers::entry;
+pub use report::reasons::add_reasons;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 pub use telephony::secrets::PASSWORD_LEN_MAX;
 

@@ -214,12 +214,7 @@ impl View<'_> {
                 &agent.name,
             )),
             at_hand: agent.hand.iter().map(|item| self.at_hand(item)).collect(),
-            then: match (agent.logout_after, &agent.next_not_ready) {
-                (LogoutAfter::Contact, _) => "logged-out",
-                (LogoutAfter::No, Some(_)) => "not-ready",
-                (LogoutAfter::No, None) => "",
-            }
-            .to_owned(),
+            then: state_after_contact(agent).to_owned(),
             then_reason: agent.next_not_ready.as_ref().map(reason_name).unwrap_or_default(),
             on_hold_ms: self
                 .on_hold(contact.and_then(|id| self.machine.queue().contacts().get(&id))),
@@ -405,16 +400,17 @@ pub(super) fn work_words(work: &WorkState) -> (&'static str, String) {
     }
 }
 
-pub(super) fn reason_name(reason: &NotReadyReason) -> String {
-    match reason {
-        NotReadyReason::Unspecified => String::new(),
-        NotReadyReason::Code(code) => code.to_string(),
-        NotReadyReason::Rona => "did-not-answer".to_owned(),
-        NotReadyReason::Declined => "declined".to_owned(),
-        NotReadyReason::DeviceBusy => "phone-busy".to_owned(),
-        NotReadyReason::DeviceFailed => "phone-failed".to_owned(),
-        NotReadyReason::NodeFailed => "node-failed".to_owned(),
+/// What an agent has asked to be once their contact is over; empty for nothing.
+pub(super) fn state_after_contact(agent: &Agent) -> &'static str {
+    match (agent.logout_after, &agent.next_not_ready) {
+        (LogoutAfter::Contact, _) => "logged-out",
+        (LogoutAfter::No, Some(_)) => "not-ready",
+        (LogoutAfter::No, None) => "",
     }
+}
+
+pub(super) fn reason_name(reason: &NotReadyReason) -> String {
+    reason.word().to_owned()
 }
 
 pub(crate) fn end_reason(reason: EndReason) -> &'static str {

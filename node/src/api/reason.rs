@@ -24,6 +24,8 @@ pub(crate) enum Reason {
     UserLocked,
     /// The rules of the tenant, the queue or the agent forbid a call to this number.
     CallForbidden,
+    /// What was not found is an agent.
+    UnknownAgent,
 }
 
 impl Reason {
@@ -37,6 +39,7 @@ impl Reason {
             Self::PlanOutdated => "plan_outdated",
             Self::UserLocked => "user_locked",
             Self::CallForbidden => "call_forbidden",
+            Self::UnknownAgent => "unknown_agent",
         }
     }
 

@@ -16,7 +16,7 @@ const LAYOUTS = {
     channels: "capacity interruptible_by",
     callingOut: `calls_for shown_number ${CALLING_OUT}`,
     emergencies: EMERGENCIES,
-    security: "may_supervise encryption sign_on_name",
+    security: "may_supervise supervised_teams encryption sign_on_name",
   },
   calendar: { basic: "name source" },
   number: { basic: "number queue flow language", routing: "requirement priority prefer direct list answer" },

@@ -49,7 +49,7 @@ function Confirmation({ plans, apply }) {
   if (changes.length === 0) return html`<p>${t.configuration.nothingChanges}</p><p>${cancel()}</p>`;
   const warnings = plans.flatMap((plan) => plan.warnings);
   // These come with every plan until a carrier takes emergency calls, and would bury the others.
-  const standing = warnings.filter(({ message }) => message.includes("no emergency number can be reached"));
+  const standing = warnings.filter((warning) => warning.lacks_emergency_trunk);
   const skills = [...new Set(plans.flatMap((plan) => plan.new_skills))];
   const effects = plans.flatMap(({ impact, flows }) => [
     ...(impact ? t.configuration.impact(impact) : []),

@@ -60,7 +60,7 @@ export function superviseButtons(id, modes) {
     // A supervisor's own phone may lie outside their teams, where no list shows it.
     if (!ownPurview().isLimited) return askForPhone();
     return supervise(id, mode, ownName()).catch((error) => {
-      if (error.code !== "not_found" || !error.message.includes(ownName())) throw error;
+      if (error.reason !== "unknown_agent") throw error;
       askForPhone();
     });
   };

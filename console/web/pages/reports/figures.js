@@ -1,7 +1,7 @@
 // The figures of reports: what each is called, what it means, and how it is shown and exported.
 
 import { wholeSeconds } from "../../lib/files.js";
-import { count, duration, percent } from "../../lib/format.js";
+import { count, duration, percent, word } from "../../lib/format.js";
 import { t } from "../../texts.js";
 
 /** @import { AgentInterval, OutgoingInterval, QueueInterval, SiteInterval } from "../../../api" */
@@ -79,6 +79,18 @@ export const OUTGOING_FILTERS = {
   internal: { direction: "internal" },
   internal_talk_ms: { direction: "internal", sort: "talked" },
 };
+
+export const ROWS_MAX = 200_000;
+
+/**
+ * What the names in a report are of.
+ * @param {string} subject
+ */
+export const kindOf = (subject) => ({ break: "agent", outcome: "queue" })[subject] ?? subject.replace("outgoing-", "");
+
+/** @param {string} subject */
+export const subjectName = (subject) =>
+  ({ break: t.reports.breaks, outcome: t.reports.outcomes })[subject] ?? word(subject);
 
 /** @param {Field} field */
 export const shown = (field) => (field.endsWith("_ppm") ? percent : field.endsWith("_ms") ? duration : count);

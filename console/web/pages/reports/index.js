@@ -17,6 +17,7 @@ import { t } from "../../texts.js";
 import {
   CONTACT_FILTERS,
   exported,
+  kindOf,
   MISSED,
   nameOf,
   OF_CONTACTS,
@@ -24,16 +25,18 @@ import {
   OF_STAFF,
   OUTGOING_FILTERS,
   REFUSED,
+  ROWS_MAX,
   shown,
+  subjectName,
 } from "./figures.js";
 import { periodBefore, usualPeriods } from "./periods.js";
+import { exportReasons, REASONS, Reasons } from "./reasons.js";
 import { openSaving, SavedReports } from "./saved.js";
 
 /** @import { Request } from "../../lib/api.js" */
 /** @import { Column } from "../../lib/table.js" */
 /** @import { Field, Figure, Row } from "./figures.js" */
 
-const ROWS_MAX = 200_000;
 const PERIODS_MAX = 3_000;
 const DAY_MS = 86_400_000;
 const PERIODS = /** @type {Record<string, number>} */ ({
@@ -44,9 +47,6 @@ const PERIODS = /** @type {Record<string, number>} */ ({
   month: 30.44 * DAY_MS,
 });
 const OUTGOING = ["outgoing-queue", "outgoing-agent"];
-
-/** What the names in a report are of. */
-const kindOf = (/** @type {string} */ subject) => subject.replace("outgoing-", "");
 
 /**
  * @param {Request<"Statistics.Report">} request
@@ -188,7 +188,7 @@ const columnsOf = (figures, link) =>
 /** Figures of numbers, sites and tenants cover all teams. Those of agents cover all queues. */
 function subjectsOffered() {
   const purview = ownPurview();
-  if (purview.isLimited && purview.teams.length === 0) return ["queue", "outgoing-queue"];
+  if (purview.isLimited && purview.teams.length === 0) return ["queue", "outgoing-queue", "outcome"];
   const ofAll = purview.isLimited || chosenTeam() ? [] : ["number", ...(may("Sites.List") ? ["site", "tenant"] : [])];
   return [
     "queue",
@@ -196,6 +196,7 @@ function subjectsOffered() {
     ...(teams.value.length > 0 || asked("subject") === "team" ? ["team"] : []),
     ...ofAll,
     ...OUTGOING,
+    ...REASONS,
   ];
 }
 
@@ -207,6 +208,97 @@ export const ReportsPage = () =>
   asked("tab") === "saved"
     ? page({ title: t.reports.title, command: "tandem report list" }, html`${views("saved")}<${SavedReports} />`)
     : html`<${Figures} />`;
+
+/** @param {{ request: Request<"Statistics.Report"> & Record<"subject" | "name" | "by" | "time_zone", string>, from: string, to: string, days: number }} props */
+function Results({ request, from, to, days }) {
+  const { name, time_zone: zone } = request;
+  const report = useReading(
+    request,
+    async (signal) => {
+      const earlier = periodBefore({ from, to });
+      const parts = [{ together: true }, { by: "all", together: true }, { by: "all" }];
+      const compared = earlier.to_utc_ms > earlier.from_utc_ms ? [{ ...earlier, by: "all", together: true }] : [];
+      const [periods, total, names, before] = await Promise.all(
+        [...parts, ...compared].map((part) => read({ ...request, ...part }, signal)),
+      );
+      return {
+        periods: periods?.rows ?? [],
+        total: total?.rows[0],
+        before: before?.rows[0],
+        earlier,
+        names: names?.rows ?? [],
+        isIncomplete: periods?.isIncomplete,
+        request,
+        days,
+      };
+    },
+    { afterMs: 200, everyMs: days <= 1 ? 15_000 : undefined },
+  );
+
+  return loaded(report, ({ periods, total, before, earlier, names, isIncomplete, request: { subject, by }, days }) => {
+    if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
+    const isOfStaff = ["site", "agent", "team"].includes(subject);
+    const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
+    const figures = isOutgoing
+      ? OF_OUTGOING
+      : isOfStaff
+        ? [...OF_STAFF, subject === "site" ? REFUSED : MISSED]
+        : OF_CONTACTS;
+    const periodOf = periodNames(by, days <= 1);
+    /** @type {Column<Row>} */
+    const named = {
+      title: kind,
+      cell: (row) =>
+        nameOf(row) === ""
+          ? subject === "team"
+            ? t.teams.none
+            : t.reports.removed
+          : subject === "tenant"
+            ? nameOf(row)
+            : html`<a href=${here({ name: nameOf(row) })}>${displayName(kindOf(subject), nameOf(row))}</a>`,
+      sort: nameOf,
+    };
+    const teamColumn = subject === "agent" &&
+      names.some((row) => row.team) && {
+        title: t.words.team,
+        cell: (/** @type {Row} */ row) => row.team?.split(" ").map(teamName).join(", "),
+      };
+    const began = { title: t.reports.period, cell: periodOf };
+    const hasLinks = ["queue", "agent", "team", "tenant"].includes(kindOf(subject));
+    /** @type {Link} */
+    const link = (field, own) => {
+      const filters = (isOutgoing ? OUTGOING_FILTERS : CONTACT_FILTERS)[field];
+      if (!filters || !hasLinks) return "";
+      return address("contacts", {
+        tab: "ended",
+        from,
+        to,
+        zone,
+        team: asked("team"),
+        ...filters,
+        ...(subject === "tenant" || !own ? {} : { [kindOf(subject)]: own }),
+      });
+    };
+    const since = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: zone }).formatRange(
+      earlier.from_utc_ms,
+      Math.max(earlier.from_utc_ms, earlier.to_utc_ms - 1),
+    );
+    const tile = (/** @type {Figure} */ { field, title }) => html`
+      <div class="tile">
+        <p class="name">${title}</p>
+        <p class="value">${linked(shown(field)(total[field]), link(field, name))}</p>
+        ${before && html`<p class="muted">${comparison(field, total, before)}</p>`}
+      </div>`;
+    return html`
+      ${isIncomplete && notice(t.common.incomplete, "warn")}
+      <div class="tiles">${figures.slice(0, 5).map(tile)}</div>
+      ${before && html`<p class="hint">${t.reports.comparedWith(since)}</p>`}
+      ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
+      ${card({ title: t.reports.byName(kind), about: hasLinks ? t.reports.toContacts : "", isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, teamColumn, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
+      ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
+      ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
+  });
+}
 
 function Figures() {
   const [subjects, zone] = [subjectsOffered(), askedZone()];
@@ -235,95 +327,7 @@ function Figures() {
           ? "day"
           : "month";
   const request = { subject, name, from_utc_ms, to_utc_ms, by, time_zone: zone, ...narrowing() };
-  const report = useReading(
-    request,
-    async (signal) => {
-      const earlier = periodBefore({ from, to });
-      const parts = [{ together: true }, { by: "all", together: true }, { by: "all" }];
-      const compared = earlier.to_utc_ms > earlier.from_utc_ms ? [{ ...earlier, by: "all", together: true }] : [];
-      const [periods, total, names, before] = await Promise.all(
-        [...parts, ...compared].map((part) => read({ ...request, ...part }, signal)),
-      );
-      return {
-        periods: periods?.rows ?? [],
-        total: total?.rows[0],
-        before: before?.rows[0],
-        earlier,
-        names: names?.rows ?? [],
-        isIncomplete: periods?.isIncomplete,
-        request,
-        days,
-      };
-    },
-    { afterMs: 200, everyMs: days <= 1 ? 15_000 : undefined },
-  );
-
-  const content = loaded(
-    report,
-    ({ periods, total, before, earlier, names, isIncomplete, request: { subject, by }, days }) => {
-      if (!total) return card({}, empty(t.reports.nothing, days < 1 ? t.reports.backwards : t.reports.nothingAdvice));
-      const isOfStaff = ["site", "agent", "team"].includes(subject);
-      const [isOutgoing, kind] = [OUTGOING.includes(subject), word(kindOf(subject))];
-      const figures = isOutgoing
-        ? OF_OUTGOING
-        : isOfStaff
-          ? [...OF_STAFF, subject === "site" ? REFUSED : MISSED]
-          : OF_CONTACTS;
-      const periodOf = periodNames(by, days <= 1);
-      /** @type {Column<Row>} */
-      const named = {
-        title: kind,
-        cell: (row) =>
-          nameOf(row) === ""
-            ? subject === "team"
-              ? t.teams.none
-              : t.reports.removed
-            : subject === "tenant"
-              ? nameOf(row)
-              : html`<a href=${here({ name: nameOf(row) })}>${displayName(kindOf(subject), nameOf(row))}</a>`,
-        sort: nameOf,
-      };
-      const teamColumn = subject === "agent" &&
-        names.some((row) => row.team) && {
-          title: t.words.team,
-          cell: (/** @type {Row} */ row) => row.team?.split(" ").map(teamName).join(", "),
-        };
-      const began = { title: t.reports.period, cell: periodOf };
-      const hasLinks = ["queue", "agent", "team", "tenant"].includes(kindOf(subject));
-      /** @type {Link} */
-      const link = (field, own) => {
-        const filters = (isOutgoing ? OUTGOING_FILTERS : CONTACT_FILTERS)[field];
-        if (!filters || !hasLinks) return "";
-        return address("contacts", {
-          tab: "ended",
-          from,
-          to,
-          zone,
-          team: asked("team"),
-          ...filters,
-          ...(subject === "tenant" || !own ? {} : { [kindOf(subject)]: own }),
-        });
-      };
-      const since = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeZone: zone }).formatRange(
-        earlier.from_utc_ms,
-        Math.max(earlier.from_utc_ms, earlier.to_utc_ms - 1),
-      );
-      const tile = (/** @type {Figure} */ { field, title }) => html`
-      <div class="tile">
-        <p class="name">${title}</p>
-        <p class="value">${linked(shown(field)(total[field]), link(field, name))}</p>
-        ${before && html`<p class="muted">${comparison(field, total, before)}</p>`}
-      </div>`;
-      return html`
-      ${isIncomplete && notice(t.common.incomplete, "warn")}
-      <div class="tiles">${figures.slice(0, 5).map(tile)}</div>
-      ${before && html`<p class="hint">${t.reports.comparedWith(since)}</p>`}
-      ${charts(withGaps(periods, PERIODS[by] ?? DAY_MS), periodOf, isOfStaff, isOutgoing)}
-      ${card({ title: t.reports.byName(kind), about: hasLinks ? t.reports.toContacts : "", isFlush: true }, table({ label: t.reports.byName(kind), columns: [named, teamColumn, ...columnsOf(figures, link)], rows: names, id: nameOf, none: "" }))}
-      ${card({ title: t.reports.byPeriod, isFlush: true }, table({ label: t.reports.byPeriod, columns: [began, ...columnsOf(figures)], rows: periods, id: (row) => `${row.start_utc_ms}`, none: "" }))}
-      ${card({ title: t.reports.definitions, about: subject === "number" ? t.reports.ofNumbers : "" }, html`<div class="definitions">${facts(figures.map(({ title, about }) => [title, about]))}</div>`)}`;
-    },
-  );
+  const isOfReasons = REASONS.includes(subject);
   const zones = [...new Set([zone, OWN_ZONE, "UTC", ...Intl.supportedValuesOf("timeZone")])];
   const choosePeriod = (/** @type {string} */ chosen) => ask({ ...usual.find(([key]) => key === chosen)?.[1], by: "" });
   const period = usual.find(([, own]) => own.from === from && own.to === to)?.[0] ?? "";
@@ -343,18 +347,22 @@ function Figures() {
       about: t.reports.about(zone),
       command:
         which +
-        (OUTGOING.includes(subject) ? " --outgoing" : "") +
+        (OUTGOING.includes(subject) ? " --outgoing" : isOfReasons ? ` --${subject}s` : "") +
         command("", { team: subject === "team" ? name : chosenTeam(), from, to, by }).replace("tandem ", ""),
       actions: html`
         ${may("SavedReports.Put") && button(t.savedReports.save, () => openSaving({ subject, only: name, team: chosenTeam(), by, time_zone: zone }, period))}
-        ${action(t.common.exportCsv, () => exportReport(request))}`,
+        ${action(t.common.exportCsv, () => (isOfReasons ? exportReasons : exportReport)(request))}`,
     },
     html`
       ${views("figures")}
       <div class="filters tight">
         ${field(
           t.reports.subject,
-          select(subject, (subject) => ask({ subject, name: "", sort: "" }), optionsOf(subjects, undefined, word)),
+          select(
+            subject,
+            (subject) => ask({ subject, name: "", sort: "" }),
+            optionsOf(subjects, undefined, subjectName),
+          ),
         )}
         ${
           subject !== "tenant" &&
@@ -381,6 +389,6 @@ function Figures() {
           select(zone, (zone) => ask({ zone }), optionsOf(zones)),
         )}
       </div>
-      ${content}`,
+      <${isOfReasons ? Reasons : Results} key=${isOfReasons && subject} request=${request} from=${from} to=${to} days=${days} />`,
   );
 }

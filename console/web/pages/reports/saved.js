@@ -22,6 +22,7 @@ import { table } from "../../lib/table.js";
 import { teamName } from "../../lib/teams.js";
 import { card, empty, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { kindOf, subjectName } from "./figures.js";
 import { usualPeriods } from "./periods.js";
 
 /** @import { ListSavedReportsReply, SavedReport } from "../../../api" */
@@ -46,7 +47,7 @@ const periodName = (period) => t.reports.periods[PERIODS[period] ?? ""] ?? perio
 
 /** @param {View} view */
 const about = ({ subject, only, team }) =>
-  [word(subject), displayName(subject.replace("outgoing-", ""), only), teamName(team)].filter(Boolean).join(" · ");
+  [subjectName(subject), displayName(kindOf(subject), only), teamName(team)].filter(Boolean).join(" · ");
 
 const useSaved = (everyMs = 0) =>
   useCall("SavedReports.List", { tenant: tenant(), consistency: "CONSISTENCY_LINEARIZABLE" }, { everyMs });

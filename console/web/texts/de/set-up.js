@@ -299,6 +299,7 @@ export const settings = {
     "list.next": "Wenn auf der Liste",
     "list.otherwise": "Wenn nicht auf der Liste",
     may_supervise: "Darf vom Telefon mithören",
+    supervised_teams: "Nur bei diesen Teams",
     "menu.otherwise": "Nach keiner oder falscher Taste",
     messages: "Mitteilungen",
     moves_per_minute_max: "Wechsel je Minute",

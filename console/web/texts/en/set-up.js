@@ -235,6 +235,7 @@ export const settings = {
     "list.next": "If on the list",
     "list.otherwise": "If not on the list",
     may_supervise: "May listen in from the phone",
+    supervised_teams: "Only to these teams",
     "menu.otherwise": "After no key or a wrong one",
     mutual_tls: "Require the carrier's certificate",
     "number.list": "Lists of callers",

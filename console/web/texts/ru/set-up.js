@@ -298,6 +298,7 @@ export const settings = {
     "list.next": "Если в списке",
     "list.otherwise": "Если не в списке",
     may_supervise: "Может слушать с телефона",
+    supervised_teams: "Только эти команды",
     "menu.otherwise": "Если клавиша не нажата или неверна",
     messages: "Сообщения",
     moves_per_minute_max: "Переносов в минуту",

@@ -11,6 +11,7 @@ use tandem_cluster::{
 use tandem_routing::{
     command::{Command as QueueCommand, QueueSpec, Readiness},
     entity::{Contact, ContactState, EndReason, NotReadyReason, WorkState},
+    settings::Kind,
     time::Millis,
 };
 
@@ -140,6 +141,35 @@ fn a_supervisor_who_has_joined_stays() {
     world.run(4_000);
     assert_hear(&world, &[&["carol", "bob"]]);
     over(world);
+}
+
+// Goal: a supervisor's phone that is limited to a team hears only that team, and those below it. The team stays meanwhile.
+#[test]
+fn the_code_reaches_only_supervised_teams() {
+    for (amys_team, supervisors) in [("south", 0), ("oslo", 1)] {
+        let mut world = talking(1);
+        for (team, settings) in
+            [("north", "{}"), ("south", "{}"), ("west", "{}"), ("oslo", r#"{"parent": "north"}"#)]
+        {
+            world.configure(Kind::Team, team, settings);
+        }
+        world.configure(Kind::Agent, "amy", &format!(r#"{{"team": "{amys_team}"}}"#));
+        world.configure(
+            Kind::Agent,
+            "bob",
+            r#"{"may_supervise": true, "supervised_teams": ["north", "west"]}"#,
+        );
+        world.dial("bob", "*5611").unwrap();
+        world.run(3_000);
+        assert_eq!(
+            world.log.machine.supervisors_of(contact(&world).id).count(),
+            supervisors,
+            "{amys_team}"
+        );
+        assert!(
+            world.queue(QueueCommand::RemoveTeam { tenant: TENANT, team: name("west") }).is_err()
+        );
+    }
 }
 
 // Goal: a command that a dying node had half received is carried out once, by the next owner.

@@ -71,8 +71,8 @@ impl Judge {
             let key = (spec.tenant, spec.name.clone());
             let all = readings.get(&(spec.tenant, spec.measure)).into_iter().flatten();
             let bad = all
-                .take_while(|it| spec.passed(it).next().is_some())
-                .filter(|it| watches(spec, it));
+                .take_while(|reading| spec.passed(reading).next().is_some())
+                .filter(|reading| watches(spec, reading));
             let mut since = before.remove(&key).unwrap_or_default();
             let verdict =
                 case.verdict(now, bad, &mut since, counts.entry(spec.tenant).or_default());

@@ -2,7 +2,7 @@
 //!
 //! The leader compares the rules with the center ([`judge`]), and proposes what has changed. A verdict names the revision
 //! of the rule that it was made for, and each change raises that revision. So a verdict that comes twice, or from two
-//! leaders, counts once.
+//! leaders, counts once. A site that serves alone judges its copy in the same way.
 
 pub mod judge;
 
@@ -173,7 +173,7 @@ pub enum AlertCommand {
         tenant: TenantId,
         name: Name,
     },
-    /// Proposed by the leader.
+    /// Proposed by the leader, or by a node that serves alone.
     Judge(Vec<Verdict>),
 }
 
@@ -218,7 +218,9 @@ impl Machine {
                 self.alert_rules.remove(&(*tenant, name.clone())).ok_or_else(missing)?;
                 self.end_alerts_of(*tenant, name);
             }
-            AlertCommand::Judge(verdicts) => verdicts.iter().for_each(|it| self.take_verdict(it)),
+            AlertCommand::Judge(verdicts) => {
+                verdicts.iter().for_each(|verdict| self.take_verdict(verdict))
+            }
         }
         Ok(Reply::Done)
     }
@@ -229,11 +231,11 @@ impl Machine {
             return Err(AccessRejection::TenantMustExist.into());
         }
         if let Some(queue) =
-            spec.queue.as_ref().filter(|it| self.queue.queue_named(tenant, it).is_none())
+            spec.queue.as_ref().filter(|queue| self.queue.queue_named(tenant, queue).is_none())
         {
             return Err(Rejection::Queue(Rule::QueueMustExist(queue.clone())));
         }
-        if let Some(team) = spec.team.as_ref().filter(|it| !self.queue.has_team(tenant, it)) {
+        if let Some(team) = spec.team.as_ref().filter(|team| !self.queue.has_team(tenant, team)) {
             return Err(Rejection::Queue(Rule::TeamMustExist(team.clone())));
         }
         match self.alert_rules.get(&(tenant, spec.name.clone())) {
@@ -265,12 +267,12 @@ impl Machine {
         for (reading, level) in firing.iter().cloned() {
             let before = self.alerts.get(&(tenant, rule.clone(), reading.subject.clone()));
             let (told, since) =
-                (before.map(|it| it.highest), before.map_or(self.now(), |it| it.since));
+                (before.map(|alert| alert.highest), before.map_or(self.now(), |alert| alert.since));
             let highest = told.map_or(level, |told| told.max(level));
             let alert =
                 Alert { tenant, rule: rule.clone(), measure, reading, level, highest, since };
             if told < Some(level) {
-                self.tell_feed(tenant, What::AlertFired(Box::new(alert.clone())));
+                self.tell_of_alert(tenant, What::AlertFired(Box::new(alert.clone())));
             }
             self.alerts.insert(alert);
         }
@@ -285,7 +287,15 @@ impl Machine {
     fn end_alert(&mut self, key: &(TenantId, Name, Name)) {
         if let Some(alert) = self.alerts.remove(key).cloned() {
             let lasted = self.now().since(alert.since);
-            self.tell_feed(alert.tenant, What::AlertEnded { alert: Box::new(alert), lasted });
+            self.tell_of_alert(alert.tenant, What::AlertEnded { alert: Box::new(alert), lasted });
+        }
+    }
+
+    /// A lone site's events come only with its merge. Its alerts are over by then, and their ends would be taken for
+    /// those of the cluster's alerts.
+    fn tell_of_alert(&mut self, tenant: TenantId, what: What) {
+        if !self.is_alone() {
+            self.tell_feed(tenant, what);
         }
     }
 

@@ -87,6 +87,7 @@ pub enum Sums {
     Number(QueueInterval),
     QueuesCalls(OutgoingSums),
     AgentsCalls(OutgoingSums),
+    Break(block::BreakSums),
 }
 
 /// The key of a fact in the journal. Facts stand behind all rows of the copy, in their order.
@@ -169,6 +170,7 @@ fn figures_in(key: &[u8], block: &[u8]) -> Vec<Figure> {
         Some(Subject::Number) => read(block, Sums::Number),
         Some(Subject::QueuesCalls) => read(block, Sums::QueuesCalls),
         Some(Subject::AgentsCalls) => read(block, Sums::AgentsCalls),
+        Some(Subject::Break) => read(block, Sums::Break),
         None => Vec::new(),
     }
 }
@@ -381,25 +383,33 @@ impl Machine {
             Subject::Number => blocks!(Number),
             Subject::QueuesCalls => blocks!(QueuesCalls),
             Subject::AgentsCalls => blocks!(AgentsCalls),
+            Subject::Break => blocks!(Break),
         }
     }
 
     /// Counts a figure in the running interval.
     pub(super) fn count_now(&mut self, figure: &Figure) {
-        let (tenant, Some(name)) = (figure.tenant, figure.plain_name()) else { return };
-        match &figure.sums {
-            Sums::Number(sums) => self.count_number(tenant, &name, sums),
-            Sums::QueuesCalls(sums) => {
+        let tenant = figure.tenant;
+        match (&figure.sums, figure.plain_name()) {
+            // Its name begins with the reason, which may be empty.
+            (Sums::Break(sums), _) => {
+                self.queue.add_to_break(tenant, figure.name.clone(), sums.time)
+            }
+            (_, None) => {}
+            (Sums::Number(sums), Some(name)) => self.count_number(tenant, &name, sums),
+            (Sums::QueuesCalls(sums), _) => {
                 self.count_outgoing(Subject::QueuesCalls, tenant, &figure.name, sums)
             }
-            Sums::AgentsCalls(sums) => {
+            (Sums::AgentsCalls(sums), _) => {
                 self.count_outgoing(Subject::AgentsCalls, tenant, &figure.name, sums)
             }
-            Sums::Agent(sums) => {
+            (Sums::Agent(sums), _) => {
                 self.keep_team_of_merged(tenant, Member::read(&figure.name), sums);
                 self.count_in_state(self.queue.interval(), figure);
             }
-            Sums::Queue(_) | Sums::Site(_) => self.count_in_state(self.queue.interval(), figure),
+            (Sums::Queue(_) | Sums::Site(_), _) => {
+                self.count_in_state(self.queue.interval(), figure)
+            }
         }
     }
 

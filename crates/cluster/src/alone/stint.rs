@@ -19,6 +19,7 @@ use tandem_routing::{
 use super::{Evidence, Step};
 use crate::{
     access::AccessCommand,
+    alerts::AlertCommand,
     calls::{
         binding::Binding,
         leg::{EndCause, Leg, LegRole, Owner},
@@ -537,6 +538,11 @@ fn can_be_merged(command: &Command) -> bool {
             | OutgoingCommand::CallerIsRegistered(_)
             | OutgoingCommand::Register { .. } => false,
         },
+        // The site judges the rules for its own supervisors, and the merge drops its alerts.
+        Command::Alert(command) => match **command {
+            AlertCommand::Judge(_) => true,
+            AlertCommand::PutRule(_) | AlertCommand::RemoveRule { .. } => false,
+        },
         Command::ReserveLegIds { .. }
         | Command::ExpireDue
         | Command::ContinueWork
@@ -583,7 +589,6 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::Announce { .. }
         | Command::Attributed(_)
         | Command::Schedule(_)
-        | Command::Alert(_)
         | Command::SavedReport(_)
         | Command::Drill(_)
         | Command::Reseal(_)

@@ -158,6 +158,24 @@ impl Machine {
             .filter(move |row| row.tenant == tenant || sites && row.tenant == TenantId::CLUSTER)
     }
 
+    /// A tenant's configuration as it was at a version, if that is kept. All tenants share the numbers, so the version may
+    /// be another tenant's.
+    #[must_use]
+    pub fn document_at(&self, tenant: TenantId, version: u64) -> Option<&Document> {
+        let own = self.configuration_of(tenant).rfind(|row| row.first <= version)?;
+        // Every version since must be known, and be of another tenant: the cluster's plans change agents too.
+        let mut known_until = own.last;
+        for row in
+            self.configuration.iter().filter(|row| (own.last + 1..=version).contains(&row.first))
+        {
+            if row.first != known_until + 1 || row.tenant == TenantId::CLUSTER {
+                return None;
+            }
+            known_until = row.last;
+        }
+        if (own.last..=known_until).contains(&version) { own.document.as_ref() } else { None }
+    }
+
     /// True when a plan that a tenant has made for this version still holds: only other tenants have changed theirs.
     #[must_use]
     pub fn is_unchanged_since(&self, tenant: TenantId, version: u64) -> bool {

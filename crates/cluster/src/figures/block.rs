@@ -4,13 +4,13 @@
 //! A block's entries have names, because a queue or an agent may be gone when its figures are read. Most of an entry's
 //! sums are zero, so zero bytes are left out.
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tandem_routing::{
     encode::append,
     entity::{AgentInterval, QueueInterval, SiteInterval},
     limits::INTERVAL_MS,
     table::{TableTag, row_key},
-    time::{ClusterTime, UtcMillis},
+    time::{ClusterTime, Millis, UtcMillis},
 };
 
 use crate::ids::{GroupId, TenantId};
@@ -31,11 +31,26 @@ pub enum Subject {
     QueuesCalls = 4,
     /// The same by agent.
     AgentsCalls = 5,
+    /// An agent's breaks of one reason.
+    Break = 6,
 }
 
 impl Subject {
-    pub const ALL: [Self; 6] =
-        [Self::Queue, Self::Site, Self::Agent, Self::Number, Self::QueuesCalls, Self::AgentsCalls];
+    pub const ALL: [Self; 7] = [
+        Self::Queue,
+        Self::Site,
+        Self::Agent,
+        Self::Number,
+        Self::QueuesCalls,
+        Self::AgentsCalls,
+        Self::Break,
+    ];
+
+    /// True when each agent at work can have an entry in each quarter, which makes them too many to keep for long.
+    #[must_use]
+    pub const fn is_kept_by_hours(self) -> bool {
+        matches!(self, Self::Agent | Self::Break)
+    }
 }
 
 /// How long a block's period is. Hours and days are those of UTC. The numbers stand in keys.
@@ -75,6 +90,18 @@ macro_rules! sums {
     )+};
 }
 sums!(QueueInterval, SiteInterval, AgentInterval);
+
+/// The sums of a [`Subject::Break`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct BreakSums {
+    pub time: Millis,
+}
+
+impl Sums for BreakSums {
+    fn add(&mut self, other: &Self) {
+        self.time += other.time;
+    }
+}
 
 /// Where blocks stand in the history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -20,7 +20,7 @@ use tandem_routing::{
     versions::HISTORY_SINCE,
 };
 
-use self::block::{Grain, Place, Subject};
+use self::block::{BreakSums, Grain, Place, Subject};
 use crate::{
     ids::{QueueId, SiteId, TenantId},
     machine::Machine,
@@ -101,6 +101,11 @@ impl Machine {
             let is_last = running < next + Millis(INTERVAL_OFF_MS);
             self.write_quarter(start, begins, if is_last { running } else { next });
             over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
+        }
+        if let Some(open) = before
+            && open.start.0.abs_diff(running.0) < INTERVAL_OFF_MS
+        {
+            self.carry_teams_over(open.start);
         }
         self.drop_old_team_intervals();
         self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
@@ -224,6 +229,13 @@ impl Machine {
                 let entries = self.agents_by_team(start, end);
                 let entries =
                     entries.iter().map(|(tenant, name, sums)| (*tenant, name.as_str(), *sums));
+                place.blocks(self.group, now, entries)
+            }
+            Subject::Break => {
+                let times = state.breaks_in(start, end);
+                let entries = times
+                    .iter()
+                    .map(|((tenant, name), &time)| (*tenant, name.as_str(), BreakSums { time }));
                 place.blocks(self.group, now, entries)
             }
         }

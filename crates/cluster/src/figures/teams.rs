@@ -12,6 +12,7 @@ use tandem_routing::{
     name::Name,
     table::Row,
     time::ClusterTime,
+    versions::BREAK_REASONS_SINCE,
 };
 
 use crate::{
@@ -53,7 +54,7 @@ impl fmt::Display for Member<'_> {
 /// The part of an agent's interval that belongs to a team which they have left.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TeamInterval {
-    /// A [`Member`].
+    /// A [`Member`]. Empty for time that another interval of the same quarter has given to a team already.
     pub member: String,
     /// It has the interval's start, the agent and the tenant too.
     pub sums: AgentInterval,
@@ -114,8 +115,38 @@ impl Machine {
         }
     }
 
-    /// What an agent has done in an interval before `end`, except what is noted for teams that they have left.
-    fn not_yet_noted(&self, id: AgentId, start: ClusterTime, end: ClusterTime) -> AgentInterval {
+    /// A corrected clock has moved the beginning of the running interval, which was `before`. The new interval counts what
+    /// agents are still doing whole again, so it must leave out the part that is noted for their former teams.
+    pub(super) fn carry_teams_over(&mut self, before: ClusterTime) {
+        if self.header().machine_version < BREAK_REASONS_SINCE {
+            return;
+        }
+        self.queue.carry_breaks_over(before);
+        let start = self.queue.interval();
+        let rows = self.team_intervals.iter_from(&(before, AgentId(0), String::new()));
+        let rows = rows.take_while(|row| row.sums.start == before);
+        let agents: BTreeMap<_, _> = rows.map(|row| (row.sums.agent, row.sums.tenant)).collect();
+        for (agent, tenant) in agents {
+            let mut sums = AgentInterval { start, agent, tenant, ..AgentInterval::default() };
+            self.noted(agent, before).for_each(|row| sums.add(&row.sums));
+            sums.subtract(&self.done_in(agent, before, start));
+            // The clock may have returned to an interval that has its own notes still.
+            self.noted(agent, start)
+                .filter(|row| !row.member.is_empty())
+                .for_each(|row| sums.subtract(&row.sums));
+            if !sums.is_empty() {
+                self.team_intervals.insert(TeamInterval { member: String::new(), sums });
+            }
+        }
+    }
+
+    fn noted(&self, id: AgentId, start: ClusterTime) -> impl Iterator<Item = &TeamInterval> {
+        let rows = self.team_intervals.iter_from(&(start, id, String::new()));
+        rows.take_while(move |row| (row.sums.start, row.sums.agent) == (start, id))
+    }
+
+    /// What an agent has done in an interval before `end`.
+    fn done_in(&self, id: AgentId, start: ClusterTime, end: ClusterTime) -> AgentInterval {
         let mut sums = self.queue.agent_intervals().get(&(start, id)).copied().unwrap_or_default();
         if let Some(agent) = self.queue.agents().get(&id) {
             if agent.counted.start == start {
@@ -123,10 +154,13 @@ impl Machine {
             }
             *sums.time_in(&agent.work) += self.going_on(agent, start, end);
         }
-        let noted = self.team_intervals.iter_from(&(start, id, String::new()));
-        for row in noted.take_while(|row| (row.sums.start, row.sums.agent) == (start, id)) {
-            sums.subtract(&row.sums);
-        }
+        sums
+    }
+
+    /// The same, except what is noted for teams that they have left.
+    fn not_yet_noted(&self, id: AgentId, start: ClusterTime, end: ClusterTime) -> AgentInterval {
+        let mut sums = self.done_in(id, start, end);
+        self.noted(id, start).for_each(|row| sums.subtract(&row.sums));
         sums
     }
 
@@ -156,7 +190,8 @@ impl Machine {
         let removed = removed
             .map(|row| (row.tenant, String::new(), self.not_yet_noted(row.agent, start, end)));
         let noted = self.team_intervals.iter_from(&(start, AgentId(0), String::new()));
-        let noted = noted.take_while(|row| row.sums.start == start);
+        let noted =
+            noted.take_while(|row| row.sums.start == start).filter(|row| !row.member.is_empty());
         present
             .chain(removed)
             .chain(noted.map(|row| (row.sums.tenant, row.member.clone(), row.sums)))

@@ -295,6 +295,11 @@ fn tenants_have_versions_of_their_own() {
     assert_eq!(of(&sim, own_before).document, document("before"));
     assert_eq!(of(&sim, base).document, None, "acme's row has no document of another tenant");
     assert_eq!(latest(&sim).document, document("after"));
+    // A plan names the latest version of all, and its tenant can go back to that.
+    let kept =
+        [base, base + 1, base + 2].map(|version| sim.machine.document_at(TENANT, version).cloned());
+    assert_eq!(kept, [document("before"), document("after"), None]);
+    assert_eq!(sim.machine.document_at(acme, base + 1), None);
     let (own, others): (Vec<_>, Vec<_>) = sim
         .machine
         .configuration()

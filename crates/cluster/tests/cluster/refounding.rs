@@ -18,7 +18,7 @@ use tandem_routing::{
     },
     entity::{Capacity, Channel, Channels, ContactState, LoginState, Written},
     name::CallerNumber,
-    time::Millis,
+    time::{Millis, UtcMillis},
 };
 
 const OTHER: ClusterId = ClusterId(0xdead_beef);
@@ -152,4 +152,16 @@ fn a_founder_has_its_own_number_and_name() {
     assert!(matches!(found(4, Some(1)).err(), Some(Rejection::NameMustBeFree(_))));
     let new = found(4, None).unwrap();
     assert_eq!(new.nodes().get(&NodeId(4)).unwrap().state, NodeState::Admitted);
+}
+
+// Goal: a restored cluster knows which cluster has run the center before it, so that it repeats a report under the same id.
+#[test]
+fn the_former_cluster_is_known() {
+    let (mut machine, restored) = (Sim::center().reloaded(), UtcMillis(5_000));
+    let former = machine.header().cluster;
+    machine.end_cluster(restored);
+    let machine = machine.refounded(OTHER, &founder(2, 0x99), Calls::Over).unwrap();
+    loads_alike(&machine);
+    let before = UtcMillis(4_999);
+    assert_eq!([before, restored].map(|at| machine.cluster_at(at)), [former, OTHER]);
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tandem_cluster::{
     command::{Command, LegEnd, Outcome},
-    figures::block::{self, Grain, Place, Subject},
+    figures::block::{self, BreakSums, Grain, Place, Subject},
     history::EndedContact,
 };
 use tandem_routing::{
@@ -64,28 +64,49 @@ impl Center {
         }
         found
     }
+
+    /// The time of amy's breaks, by their reason and her team.
+    fn breaks_ms(&self) -> BTreeMap<String, u64> {
+        let [from, to] = [0, u64::MAX]
+            .map(|at| Place::first(Subject::Break, Grain::Quarter, UtcMillis(at)).key(GROUP));
+        let mut found = BTreeMap::new();
+        for (_, block) in self.history.range(from..to) {
+            let add = |_, name: &str, sums: &BreakSums| {
+                *found.entry(name.to_owned()).or_default() += sums.time.0
+            };
+            block::read(block, |_, name| name.contains("/amy"), add).unwrap();
+        }
+        found
+    }
 }
 
-// Goal: every millisecond counts once, for the team that the agent had then, whenever they move. What is stored never changes.
+// Goal: every millisecond counts once, for the team and the break that the agent had then, whenever they move. What is stored never changes.
 #[test]
 fn time_stays_with_the_team_of_its_moment() {
     let mut dice = tandem_seed::Dice::new(tandem_seed::seed());
     let (mut center, mut team, mut wanted) = (Center::new(), "north", BTreeMap::new());
+    let (mut reason, mut wanted_breaks) = (None, BTreeMap::new());
     for _ in 0..200 {
         let passed_ms = dice.range(1..400_000);
         center.sim.time += passed_ms;
         *wanted.entry(format!("amy/{team}")).or_default() += passed_ms;
-        let command = match dice.range(0..4) {
-            0 => Command::Queue(QueueCommand::SetReadiness {
-                tenant: TENANT,
-                agent: name("amy"),
-                to: Readiness::Ready,
-            }),
-            1 => Command::Queue(QueueCommand::SetReadiness {
-                tenant: TENANT,
-                agent: name("amy"),
-                to: Readiness::NotReady(None),
-            }),
+        if let Some(reason) = reason {
+            *wanted_breaks.entry(format!("{reason}/amy/{team}")).or_default() += passed_ms;
+        }
+        let command = match dice.range(0..5) {
+            drawn @ (0 | 1 | 4) => {
+                let to;
+                (reason, to) = match drawn {
+                    0 => (None, Readiness::Ready),
+                    1 => (Some(""), Readiness::NotReady(None)),
+                    _ => (Some("lunch"), Readiness::NotReady(Some(name("lunch")))),
+                };
+                Command::Queue(QueueCommand::SetReadiness {
+                    tenant: TENANT,
+                    agent: name("amy"),
+                    to,
+                })
+            }
             drawn => {
                 team = if drawn == 2 { "north" } else { "south" };
                 set(Kind::Agent, "amy", "team", team)
@@ -104,6 +125,7 @@ fn time_stays_with_the_team_of_its_moment() {
         center.propose(Command::ExpireDue).unwrap();
     }
     assert_eq!(center.at_work_ms(), wanted);
+    assert_eq!(center.breaks_ms(), wanted_breaks);
 }
 
 // Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.

@@ -170,6 +170,7 @@ impl State {
         self.queue_intervals.clear();
         self.site_intervals.clear();
         self.agent_intervals.clear();
+        self.break_intervals.clear();
     }
 
     fn agents_where(&self, is_wanted: impl Fn(&Agent) -> bool) -> Vec<AgentId> {

@@ -21,7 +21,7 @@ mod rebalance;
 mod retire;
 mod settings;
 mod skills;
-mod teams;
+pub(crate) mod teams;
 mod tenants;
 mod transfer;
 mod work;

@@ -151,6 +151,9 @@ impl State {
         match kind {
             Kind::Agent => {
                 self.check_team(tenant, text(agent::TEAM.key))?;
+                for team in super::teams::supervised_teams(after) {
+                    self.check_team(tenant, Some(team.as_str()))?;
+                }
                 let Some(number) = text(agent::NUMBER.key) else { return Ok(()) };
                 let other = self.agent_numbered(tenant, number).filter(|row| row.name != *name);
                 other.map_or(Ok(()), |row| {
@@ -197,6 +200,10 @@ impl State {
 
     fn replace_extras(&mut self, kind: Kind, tenant: TenantId, name: Name, values: Option<Values>) {
         let owner = kind.owner(tenant);
+        if kind == Kind::Agent {
+            let team = values.as_ref().and_then(|values| values.get(agent::TEAM.key)?.as_text());
+            self.share_break(tenant, &name, team);
+        }
         if let Some(row) = self.extras.remove(&(owner, kind, name.clone())) {
             self.index.extras.remove(row);
         }

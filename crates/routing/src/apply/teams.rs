@@ -8,9 +8,15 @@ use crate::{
     ids::TenantId,
     limits::{TEAM_DEPTH_MAX, TEAMS_PER_TENANT_MAX},
     name::Name,
-    settings::{Extras, Kind},
+    settings::{Extras, Kind, Value, Values, agent},
     state::State,
 };
+
+/// What an agent's setting `supervised_teams` names.
+pub(crate) fn supervised_teams(values: &Values) -> impl Iterator<Item = Name> {
+    let teams = values.get(agent::SUPERVISED_TEAMS.key).and_then(Value::as_list);
+    teams.into_iter().flatten().filter_map(|team| team.as_text()?.parse().ok())
+}
 
 impl State {
     #[must_use]
@@ -36,6 +42,24 @@ impl State {
             return None;
         }
         self.extras.get(&(tenant, Kind::Agent, agent.clone()))?.team()
+    }
+
+    /// True when a supervisor's phone is limited to no teams, or to one that this colleague is in.
+    #[must_use]
+    pub fn supervises(&self, supervisor: &Agent, colleague: &Agent) -> bool {
+        let row = self.extras.get(&(supervisor.tenant, Kind::Agent, supervisor.name.clone()));
+        let teams: Vec<Name> = row.iter().flat_map(|row| supervised_teams(&row.values)).collect();
+        teams.is_empty()
+            || self
+                .with_teams_above(colleague.tenant, self.team_of(colleague))
+                .any(|team| teams.contains(&team))
+    }
+
+    /// A team, its parent, and so on.
+    fn with_teams_above(&self, tenant: TenantId, team: Option<Name>) -> impl Iterator<Item = Name> {
+        std::iter::successors(team, move |team| {
+            self.index.extras.teams.get(&(tenant, team.clone()))?.clone()
+        })
     }
 
     /// The agents whose team the running command has changed, each with the team before.
@@ -72,8 +96,7 @@ impl State {
             )?;
         }
         self.check_team(tenant, parent)?;
-        let parent_of = |team: &Name| self.index.extras.teams.get(&(tenant, team.clone()))?.clone();
-        let above = std::iter::successors(parent.and_then(|it| it.parse().ok()), parent_of);
+        let above = self.with_teams_above(tenant, parent.and_then(|parent| parent.parse().ok()));
         for (steps, team) in above.enumerate() {
             if team == *name {
                 return Err(Rejection::TeamMustNotBePartOfItself(team));

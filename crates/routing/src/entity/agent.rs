@@ -45,6 +45,20 @@ pub enum NotReadyReason {
 }
 
 impl NotReadyReason {
+    /// How the API and the figures name it; empty for none.
+    #[must_use]
+    pub fn word(&self) -> &str {
+        match self {
+            Self::Unspecified => "",
+            Self::Code(code) => code.as_str(),
+            Self::Rona => "did-not-answer",
+            Self::Declined => "declined",
+            Self::DeviceBusy => "phone-busy",
+            Self::DeviceFailed => "phone-failed",
+            Self::NodeFailed => "node-failed",
+        }
+    }
+
     /// True when they are not ready because they or their phone did not take an offer.
     #[must_use]
     pub fn is_of_an_offer(&self) -> bool {

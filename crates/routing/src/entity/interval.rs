@@ -20,6 +20,19 @@ pub fn interval_of(now: ClusterTime) -> ClusterTime {
     ClusterTime(now.0 - now.0 % INTERVAL_MS)
 }
 
+/// One agent's breaks of one reason in one interval, while they were in one team.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct BreakInterval {
+    /// When it began.
+    pub start: ClusterTime,
+    pub tenant: TenantId,
+    /// The reason, the agent and their team, if any: `lunch/amy/north`. No name has a slash.
+    pub name: String,
+    pub time: Millis,
+    /// The part of `time`, or of a break that still runs, that passed before the agent joined this team.
+    pub in_other_teams: Millis,
+}
+
 /// One queue in one interval.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct QueueInterval {

@@ -47,7 +47,7 @@ pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel,
 pub use colleague::Colleague;
 pub use contact::{Contact, ContactState, ContactV1, EndReason, Entry, Preferred, WaitKey};
 pub use decision::{Choice, Decision, FailedOffer, Occasion, Rival};
-pub use interval::{AgentInterval, QueueInterval, SiteInterval, interval_of};
+pub use interval::{AgentInterval, BreakInterval, QueueInterval, SiteInterval, interval_of};
 pub use phone::Phone;
 pub use plan::{Direction, MembershipChange, Plan, WeightChange};
 pub use queue::{Moves, Progress, Queue, Retirement, SiteChoice};
@@ -503,6 +503,15 @@ row!(
     |r| (r.start, r.agent),
     |r| r.tenant,
     |id| [&id.0.0.to_be_bytes()[..], &id.1.0.to_be_bytes()].concat()
+);
+row!(
+    BreakInterval,
+    BreakInterval,
+    Ordered,
+    (ClusterTime, TenantId, String),
+    |r| (r.start, r.tenant, r.name.clone()),
+    |r| r.tenant,
+    |id| [&id.0.0.to_be_bytes()[..], id.2.as_bytes()].concat()
 );
 row!(Calendar, Calendar, Numbered, CalendarId, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Tenant, Tenant, Numbered, TenantId, |r| r.id, |_| TenantId::CLUSTER, |id| id.0.to_be_bytes());

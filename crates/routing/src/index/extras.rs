@@ -8,6 +8,7 @@ use std::{
 use tandem_flow::graph::Flow;
 
 use crate::{
+    apply::teams::supervised_teams,
     flows::Treatment,
     ids::TenantId,
     name::Name,
@@ -33,7 +34,7 @@ pub(crate) struct ExtrasIndex {
     pub(crate) agents_with_minutes: BTreeSet<(TenantId, Name)>,
     /// Each team, with its parent.
     pub(crate) teams: BTreeMap<(TenantId, Name), Option<Name>>,
-    /// The tenant and the name of a team, and an agent or a team that is part of it.
+    /// The tenant and the name of a team, and an agent or a team that is part of it, or an agent who supervises it.
     pub(crate) team_parts: BTreeSet<(TenantId, Name, Kind, Name)>,
 }
 
@@ -70,7 +71,7 @@ impl ExtrasIndex {
         if let Some(number) = agent_number(row) {
             self.agent_by_number.insert(number, row.name.clone());
         }
-        self.team_parts.extend(team_part(row));
+        self.team_parts.extend(team_parts(row));
     }
 
     pub(crate) fn remove(&mut self, row: &Extras) {
@@ -100,7 +101,7 @@ impl ExtrasIndex {
         if let Some(number) = agent_number(row) {
             self.agent_by_number.remove(&number);
         }
-        if let Some(part) = team_part(row) {
+        for part in team_parts(row) {
             self.team_parts.remove(&part);
         }
     }
@@ -118,8 +119,9 @@ impl Extras {
     }
 }
 
-fn team_part(row: &Extras) -> Option<(TenantId, Name, Kind, Name)> {
-    Some((row.owner, row.team()?, row.kind, row.name.clone()))
+fn team_parts(row: &Extras) -> impl Iterator<Item = (TenantId, Name, Kind, Name)> {
+    let teams = row.team().into_iter().chain(supervised_teams(&row.values));
+    teams.map(|team| (row.owner, team, row.kind, row.name.clone()))
 }
 
 /// The tenant of a number, what this setting of it names, and the number.

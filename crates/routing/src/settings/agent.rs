@@ -11,12 +11,12 @@ use super::{
 use crate::{
     limits::{
         ATTRIBUTES_PER_AGENT_MAX, CAPACITY_MAX, DISPLAY_NAME_LEN_MAX, LEVEL_MAX,
-        QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, TENANTS_MAX,
-        TIER_LEVEL_MAX, TIER_POSITION_MAX,
+        QUEUES_PER_AGENT_MAX, RESERVE_LEVELS_MAX, SKILLS_PER_AGENT_MAX, SUPERVISED_TEAMS_MAX,
+        TENANTS_MAX, TIER_LEVEL_MAX, TIER_POSITION_MAX,
     },
     versions::{
         ENCRYPTION_SINCE, EXTRAS_SINCE, IDENTITIES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
-        RECORDING_SINCE, TEAMS_SINCE, TELEPHONY_SINCE,
+        RECORDING_SINCE, SUPERVISED_TEAMS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -73,7 +73,7 @@ settings! { AGENT:
     /// phones cannot register or call in clear.
     ENCRYPTION = Setting::new("encryption", OneOf(&POLICIES))
         .default_word("if-offered").option("encryption").since(ENCRYPTION_SINCE);
-    /// Lets the agent listen to any colleague of the tenant, by dialling `*56` and that colleague's number.
+    /// Lets the agent listen to a colleague, by dialling `*56` and that colleague's number.
     MAY_SUPERVISE = Setting::new("may_supervise", Shape::Flag).option("may-supervise").since(RECORDING_SINCE);
     /// The prefixes of outside numbers that the agent may call, as `+49`. A premium number needs a prefix inside its range.
     OUTSIDE_NUMBERS = Setting::new("outside_numbers", PREFIXES).option("outside-number").since(OUTGOING_SINCE);
@@ -110,6 +110,9 @@ settings! { AGENT:
         .unset_means("the agent's name").option("sign-on-name").since(IDENTITIES_SINCE);
     /// The agent's team. Figures and records keep the team that the agent had at the time.
     TEAM = Setting::new("team", Name(Some(Kind::Team))).option("team").since(TEAMS_SINCE);
+    /// The teams to whose agents `may_supervise` lets this one listen. Each includes the teams below it.
+    SUPERVISED_TEAMS = Setting::new("supervised_teams", List(&Name(Some(Kind::Team)), Order::Unique, SUPERVISED_TEAMS_MAX))
+        .unset_means("all colleagues").option("supervised-team").since(SUPERVISED_TEAMS_SINCE);
 }
 
 settings! { TIER_FIELDS:

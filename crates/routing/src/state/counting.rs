@@ -119,6 +119,7 @@ impl State {
                 self.count_at_site_in(start, spent.site, |row| row.count_time(&spent.work, share));
             }
             if start == running {
+                self.count_break(spent, share);
                 continue;
             }
             self.agents.update(&spent.agent, |row| {

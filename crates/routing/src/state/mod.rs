@@ -3,6 +3,7 @@
 //! Every change of an indexed row goes through the methods here, which keep the indexes true. The
 //! rules (who is offered what, what a command does) are in `apply` and `matching`.
 
+mod breaks;
 mod clocks;
 mod common;
 mod counting;
@@ -16,9 +17,9 @@ use self::{common::Common, counting::Spent};
 use crate::{
     apply::Apart,
     entity::{
-        Agent, AgentInterval, Calendar, Channel, Colleague, Contact, Counters, LastAgent,
-        ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation, Site,
-        SiteInterval, Skill, Tenant, WaitKey, WallAnchor, Work, WorkItem,
+        Agent, AgentInterval, BreakInterval, Calendar, Channel, Colleague, Contact, Counters,
+        LastAgent, ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation,
+        Site, SiteInterval, Skill, Tenant, WaitKey, WallAnchor, Work, WorkItem,
     },
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
@@ -61,6 +62,7 @@ tables! {
             pub(crate) extras: Extras { alone: Read, erasure: NoCaller },
             pub(crate) phones: Phone { alone: Read, erasure: NoCaller },
             pub(crate) colleagues: Colleague { alone: Merged, erasure: NoCaller },
+            pub(crate) break_intervals: BreakInterval { alone: Added, erasure: NoCaller },
         }
         pub(crate) counters: Counters,
         /// As the last command left them: what an undo goes back to.

@@ -41,6 +41,7 @@ impl State {
             queue_intervals: self.queue_intervals.since(&(from, QueueId(0))),
             site_intervals: Table::default(),
             agent_intervals: Table::default(),
+            break_intervals: Table::default(),
             calendars: self.calendars.clone(),
             tenants: self.tenants.clone(),
             listed: Table::default(),

@@ -91,6 +91,7 @@ pub enum TableTag {
     Extras = 19,
     Phone = 20,
     Colleague = 24,
+    BreakInterval = 25,
     // crates/cluster
     Header = 32,
     Node = 33,
@@ -192,6 +193,7 @@ pub enum TableTag {
     Alert = 123,
     SavedReport = 124,
     MailServer = 125,
+    FormerCluster = 126,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

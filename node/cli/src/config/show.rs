@@ -44,7 +44,7 @@ fn lines(lines: impl Iterator<Item = String>) -> String {
 }
 
 fn problem(problem: &ConfigProblem) -> String {
-    let ConfigProblem { file, line, column, message } = problem;
+    let ConfigProblem { file, line, column, message, .. } = problem;
     match column {
         _ if file.is_empty() => message.clone(),
         0 => format!("{file}:{line}: {message}"),

@@ -7,12 +7,13 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use tandem_cluster::{
     figures::{
-        block::{Grain, Place, Subject, Sums},
+        block::{BreakSums, Grain, Place, Subject, Sums},
         refusals::SiteSums,
         teams::Member,
     },
     history::{
         EndedContact,
+        outcome::Outcome,
         record::{Record, Talk, Teams, Way},
     },
     ids::{ContactId, GroupId, OfferNumber, Ordinal, TenantId},
@@ -51,6 +52,10 @@ const WANTED: [(&str, &str); 7] = [
     ("billing", "8000"),
     ("returns", "8000"),
 ];
+
+/// Each is drawn as often as it stands here.
+const BREAKS: [&str; 5] = ["lunch", "lunch", "break", "break", "training"];
+const OUTCOMES: [&str; 6] = ["solved", "solved", "solved", "follow-up", "follow-up", "complaint"];
 
 /// No contact may have come yet, and the nodes must be stopped. The past ends before `now`'s quarter of an hour.
 pub(super) async fn write(place: &sites::Place, now: UtcMillis) -> Result<()> {
@@ -97,11 +102,12 @@ fn make_up(state: &State, now: UtcMillis) -> Result<Vec<Row>> {
             let began = UtcMillis(begins + (at * quarter_ms + past.below(quarter_ms)) / calls);
             past.call(began, calls, &mut sums)?;
         }
-        let Quarter { queues, numbers, agents, sites } = sums;
+        let Quarter { queues, numbers, agents, breaks, sites } = sums;
         let all = [
             blocks(Subject::Queue, begins, queues),
             blocks(Subject::Number, begins, numbers),
             blocks(Subject::Agent, begins, agents),
+            blocks(Subject::Break, begins, breaks),
             blocks(Subject::Site, begins, sites),
         ];
         past.rows.extend(all.into_iter().flatten());
@@ -121,6 +127,7 @@ struct Quarter {
     queues: BTreeMap<String, QueueInterval>,
     numbers: BTreeMap<String, QueueInterval>,
     agents: BTreeMap<String, AgentInterval>,
+    breaks: BTreeMap<String, BreakSums>,
     sites: BTreeMap<String, SiteSums>,
 }
 
@@ -137,9 +144,13 @@ impl Past<'_> {
         self.dice.next_u64() % end
     }
 
+    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
+        all[self.dice.next_u32() as usize % all.len()]
+    }
+
     /// The more calls a quarter has, the longer they wait.
     fn call(&mut self, began: UtcMillis, calls: u64, quarter: &mut Quarter) -> Result<()> {
-        let (queue, number) = WANTED[self.dice.next_u32() as usize % WANTED.len()];
+        let (queue, number) = self.one_of(&WANTED);
         let able: Vec<_> = self
             .agents
             .iter()
@@ -178,11 +189,10 @@ impl Past<'_> {
                 not_ready,
                 ..<_>::default()
             };
-            quarter
-                .agents
-                .entry(Member::of(&name, Some(&team)).to_string())
-                .or_default()
-                .add(&worked);
+            let member = Member::of(&name, Some(&team));
+            quarter.agents.entry(member.to_string()).or_default().add(&worked);
+            let why = self.one_of(&BREAKS);
+            quarter.breaks.entry(format!("{why}/{member}")).or_default().time += not_ready;
             let staff = SiteInterval {
                 answered: 1,
                 talk,
@@ -253,6 +263,13 @@ impl Past<'_> {
             ringing: Vec::new(),
             also: Vec::new(),
         };
+        if is_answered {
+            let code = Some(self.one_of(&OUTCOMES).parse()?);
+            let outcome =
+                Outcome { contact: contact.id, tenant: TENANT, code, note: String::new() };
+            self.rows
+                .push((Outcome::key(GROUP, contact.id), outcome.stored(ClusterTime(lasted.0))));
+        }
         let record = Record {
             began,
             ended: UtcMillis(began.0 + lasted.0),

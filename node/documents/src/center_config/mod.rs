@@ -101,6 +101,8 @@ pub struct Plan {
     pub has_outbound_trunk: bool,
     /// What people should know beforehand.
     pub warnings: Vec<Problem>,
+    /// Further warnings, of phones that can reach no emergency number. Only the node can tell.
+    pub missing_trunks: Vec<String>,
     /// Gives again what is configured now; `None` when it is too large to be kept.
     pub before: Option<Document>,
     /// Gives again what it leads to; `None` when it is too large to be kept.
@@ -227,6 +229,7 @@ pub fn plan_and_try(
         (one.name.to_string(), flow.map(|flow| Flow::clone(flow)).unwrap_or_default())
     };
     let mut plan = Plan {
+        missing_trunks: Vec::new(),
         flows: flows.map(flow_after).collect(),
         summary: summary(&differences),
         places: steps.iter().map(|step| texts.place(of_step(step)?)).collect(),

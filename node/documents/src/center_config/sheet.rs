@@ -215,7 +215,10 @@ impl Center {
             let shown = row.extras.get(team::DISPLAY_NAME.key).and_then(Value::as_text);
             shown.is_some_and(|shown| shown.to_lowercase() == text)
         });
-        found.next().filter(|_| found.next().is_none()).map(|row| row.name.as_str())
+        match (found.next(), found.next()) {
+            (Some(only), None) => Some(only.name.as_str()),
+            _ => None,
+        }
     }
 
     fn agent(

@@ -45,8 +45,18 @@ fn show_grant(grant: &Grant) -> Option<api::Grant> {
         role: grant.role.word().to_owned(),
         agent: grant.agent.as_ref().map(ToString::to_string).unwrap_or_default(),
         rights: grant.rights.iter().map(|right| right.word().to_owned()).collect(),
-        teams: grant.purview.iter().flat_map(|it| &it.teams).map(ToString::to_string).collect(),
-        queues: grant.purview.iter().flat_map(|it| &it.queues).map(ToString::to_string).collect(),
+        teams: grant
+            .purview
+            .iter()
+            .flat_map(|purview| &purview.teams)
+            .map(ToString::to_string)
+            .collect(),
+        queues: grant
+            .purview
+            .iter()
+            .flat_map(|purview| &purview.queues)
+            .map(ToString::to_string)
+            .collect(),
     })
 }
 

@@ -1,4 +1,5 @@
-//! The leader reads the center once a second, in short looks, and proposes what the rules say of it.
+//! The leader reads the center once a second, in short looks, and proposes what the rules say of it. A node that serves
+//! alone does the same for its site.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,14 +40,15 @@ const JUDGE_EVERY: Duration = Duration::from_secs(1);
 const CHANGES_PER_COMMAND_MAX: usize = 128;
 const _: () = assert!(tandem_cluster::limits::ALERTS_PER_RULE_MAX <= CHANGES_PER_COMMAND_MAX);
 
-/// Judges for as long as this node leads.
+/// Judges for as long as this node leads or serves alone.
 pub(crate) async fn keep(gate: &Arc<Gate>, core: Arc<Core>) {
     let (mut ticks, mut judge, mut breaks) =
         (ticks::every(JUDGE_EVERY), Judge::default(), Breaks::new());
     loop {
         ticks.tick().await;
-        let leads = core.raft.is_leader() && core.lease.is_held() && !core.alone.is_serving();
-        if !leads || core.view(|replica, _| replica.0.alert_rules().is_empty()) {
+        let is_alone = core.alone.is_serving();
+        let judges = is_alone || core.raft.is_leader() && core.lease.is_held();
+        if !judges || core.view(|replica, _| replica.0.alert_rules().is_empty()) {
             (judge, breaks) = <_>::default();
             continue;
         }
@@ -68,11 +70,13 @@ pub(crate) async fn keep(gate: &Arc<Gate>, core: Arc<Core>) {
             <_>::default()
         });
         for verdicts in in_commands(verdicts) {
+            // What was read of a copy says nothing about the cluster, nor the other way round.
+            if core.alone.is_serving() != is_alone {
+                break;
+            }
             // The next round finds again what does not arrive.
             let command = AlertCommand::Judge(verdicts).into();
-            if let Err(error) =
-                core.proposer.propose(command, None, JUDGE_EVERY, Then::Forget).await
-            {
+            if let Err(error) = core.decide(command, None, JUDGE_EVERY, Then::Forget).await {
                 tracing::debug!(%error, "the log has not taken what the alert rules say");
                 break;
             }
@@ -158,7 +162,7 @@ impl Survey {
             ContactState::Connected { agent, since, .. } if row.channel == Channel::Voice => {
                 // An agent whom another tenant has lent has no name here.
                 let Some(agent) =
-                    machine.queue().agents().get(&agent).filter(|it| it.tenant == row.tenant)
+                    machine.queue().agents().get(&agent).filter(|agent| agent.tenant == row.tenant)
                 else {
                     return;
                 };

@@ -99,8 +99,9 @@ impl View<'_> {
 
     fn rule(&self, spec: &AlertSpec) -> api::AlertRule {
         let state = self.machine.queue();
-        let queue = spec.queue.as_ref().filter(|it| state.queue_named(self.tenant, it).is_none());
-        let team = spec.team.as_ref().filter(|it| !state.has_team(self.tenant, it));
+        let queue =
+            spec.queue.as_ref().filter(|queue| state.queue_named(self.tenant, queue).is_none());
+        let team = spec.team.as_ref().filter(|team| !state.has_team(self.tenant, team));
         let gone = queue.map(|name| ("queue", name)).or(team.map(|name| ("team", name)));
         api::AlertRule {
             name: spec.name.to_string(),

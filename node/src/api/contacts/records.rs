@@ -305,7 +305,7 @@ impl Wanted {
 }
 
 impl Api {
-    pub(super) async fn find_records(
+    pub(in crate::api) async fn find_records(
         &self,
         asked: api::SearchContactsRequest,
     ) -> Result<api::SearchContactsReply, Status> {

@@ -41,25 +41,40 @@ impl Surroundings {
         self.registers.contains(&(tenant, list.clone()))
     }
 
-    /// One sentence for each site with phones that could not reach help, and for each emergency number that is an extension.
+    /// All that stands in the way of a tenant's emergency calls.
     pub(in crate::api) fn of_emergencies(&self, state: &State, tenant: TenantId) -> Vec<String> {
+        [self.of_missing_trunks(state, tenant), self.of_emergency_numbers(state, tenant)].concat()
+    }
+
+    /// One sentence for each site with phones that could not reach help.
+    pub(in crate::api) fn of_missing_trunks(&self, state: &State, tenant: TenantId) -> Vec<String> {
         let mut found = Vec::new();
         for (site, phones) in phones_by_site(state, tenant) {
             let route = route_of_site(state, tenant, site);
-            if route.trunks.is_empty() && !self.with_own_trunk.contains(&site) {
-                let has_none =
-                    |(kind, name): &&(Kind, &Name)| !state.has_emergency_trunk(*kind, tenant, name);
-                let names: Vec<String> =
-                    phones.iter().filter(has_none).map(|(_, name)| name.to_string()).collect();
-                if !names.is_empty() {
-                    found.push(format!(
-                        "at site {0}, no emergency number can be reached from the phones of {1}: run `tandem site set {0} \
-                         --emergency-trunk TRUNK`",
-                        route.site,
-                        listed(&names)
-                    ));
-                }
+            if !route.trunks.is_empty() || self.with_own_trunk.contains(&site) {
+                continue;
             }
+            let has_none =
+                |(kind, name): &&(Kind, &Name)| !state.has_emergency_trunk(*kind, tenant, name);
+            let names: Vec<String> =
+                phones.iter().filter(has_none).map(|(_, name)| name.to_string()).collect();
+            if !names.is_empty() {
+                found.push(format!(
+                    "at site {0}, no emergency number can be reached from the phones of {1}: run `tandem site set {0} \
+                     --emergency-trunk TRUNK`",
+                    route.site,
+                    listed(&names)
+                ));
+            }
+        }
+        found
+    }
+
+    /// One sentence for each wrong number that emergency calls would show, and for each emergency number that is an extension.
+    fn of_emergency_numbers(&self, state: &State, tenant: TenantId) -> Vec<String> {
+        let mut found = Vec::new();
+        for (site, phones) in phones_by_site(state, tenant) {
+            let route = route_of_site(state, tenant, site);
             found.extend(foreign_shown_number(state, tenant, &route, &phones));
             for number in self.taken_at(state, tenant, &route) {
                 found.push(format!(
@@ -128,13 +143,13 @@ impl Surroundings {
         new.filter_map(|digits| self.check_extension(after, (tenant, None), digits).err()).collect()
     }
 
-    /// The warnings of a plan. The files of the tenant `default` also have the other tenants' own settings.
+    /// The warnings of a plan, besides those of missing trunks. The files of the tenant `default` also have the other tenants' own settings.
     pub(in crate::api) fn of_plan(
         &self,
         (before, after): (&State, &State),
         tenant: TenantId,
     ) -> Vec<String> {
-        let mut found = self.of_emergencies(after, tenant);
+        let mut found = self.of_emergency_numbers(after, tenant);
         for row in after.agents().iter().filter(|row| row.tenant == tenant) {
             let shown = after
                 .extra(Kind::Agent, tenant, &row.name, &agent::SHOWN_NUMBER)

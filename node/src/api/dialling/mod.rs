@@ -46,6 +46,7 @@ impl Dialling for Api {
                 ));
             }
         };
+        self.must_see_callee(&asked.tenant, &target).await?;
         let command = OutgoingCommand::Call {
             tenant: self.tenant(&asked.tenant).await?,
             agent,
@@ -172,7 +173,7 @@ impl Dialling for Api {
             let own = view.machine.emergency_calls().iter().filter(|row| row.tenant == view.tenant);
             if view.visible.is_some() {
                 let of_team = own.filter(|row| {
-                    row.origin.agent.as_ref().is_some_and(|it| view.agent_named(it).is_some())
+                    row.origin.agent.as_ref().is_some_and(|agent| view.agent_named(agent).is_some())
                 });
                 return Ok((of_team.map(emergencies::shown).collect(), Vec::new()));
             }

@@ -89,7 +89,7 @@ impl Reader {
             .trend
             .iter()
             .rev()
-            .take_while(|it| last_point.is_none_or(|last| !Arc::ptr_eq(last, it)));
+            .take_while(|point| last_point.is_none_or(|last| !Arc::ptr_eq(last, point)));
         let new_points = whole.trend.iter().skip(whole.trend.len() - new_points.count());
         let has_cluster_changed = last.is_none_or(|(last, _)| last.cluster != picture.cluster);
         let have_alerts_changed = sees_others

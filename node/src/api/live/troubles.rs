@@ -76,13 +76,13 @@ impl Attention {
             let agent = row
                 .agent()
                 .and_then(|id| state.agents().get(&id))
-                .filter(|it| it.tenant == row.tenant);
+                .filter(|agent| agent.tenant == row.tenant);
             let queue = state.queues().get(&row.queue).map(|queue| queue.name.clone());
             let call = Call {
                 shown,
                 queue,
-                agent: agent.map(|it| it.id),
-                team: agent.and_then(|it| state.team_of(it)),
+                agent: agent.map(|agent| agent.id),
+                team: agent.and_then(|agent| state.team_of(agent)),
             };
             found.entry(row.tenant).or_default().push((need, call));
         };
@@ -120,7 +120,7 @@ impl Attention {
                 .origin
                 .agent
                 .as_ref()
-                .and_then(|it| view.machine.queue().agent_named(call.tenant, it));
+                .and_then(|name| view.machine.queue().agent_named(call.tenant, name));
             let noted = Call { shown, queue: None, agent: agent.map(|row| row.id), team: None };
             found.entry(call.tenant).or_default().push((Need::Emergency, noted));
         }

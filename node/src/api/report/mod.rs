@@ -4,6 +4,7 @@
 //! state.
 
 pub(super) mod periods;
+pub(super) mod reasons;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -89,7 +90,8 @@ impl Api {
     /// What a report is about. Some figures cannot be told apart by team or by queue.
     pub(super) fn subject_of_report(&self, word: &str, team: &str) -> Result<Subject, Status> {
         let subject = match word {
-            "" | "queue" | "tenant" => Subject::Queue,
+            "" | "queue" | "tenant" | "outcome" => Subject::Queue,
+            "break" => Subject::Break,
             "agent" | "team" => Subject::Agent,
             "number" => Subject::Number,
             "outgoing-queue" => Subject::QueuesCalls,
@@ -102,7 +104,7 @@ impl Api {
             "site" => Subject::Site,
             _ => {
                 return Err(Status::invalid_argument(
-                    "subject must be queue, site, agent, team, number, tenant, outgoing-queue or outgoing-agent",
+                    "subject must be queue, site, agent, team, number, tenant, outgoing-queue, outgoing-agent, break or outcome",
                 ));
             }
         };
@@ -140,6 +142,9 @@ impl Api {
         let by = By::read(&asked.by)?;
         let zone = if asked.time_zone.is_empty() { "UTC" } else { &asked.time_zone };
         let (_, zone) = time_zone(zone).map_err(Status::invalid_argument)?;
+        if asked.subject == "outcome" {
+            return self.count_outcomes(asked, by, &zone).await;
+        }
         let from_ms = Page::asked(0, &asked.page_token, |at| at.parse().ok())?
             .from
             .unwrap_or(asked.from_utc_ms);
@@ -203,7 +208,7 @@ impl Api {
 }
 
 const fn is_of_agents(subject: Subject) -> bool {
-    matches!(subject, Subject::Agent | Subject::AgentsCalls)
+    matches!(subject, Subject::Agent | Subject::AgentsCalls | Subject::Break)
 }
 
 fn outgoing_sums(sums: &OutgoingSums) -> api::OutgoingInterval {
@@ -266,6 +271,12 @@ impl Reading {
             }
             Subject::Site => fill!(sites, SiteInterval, site, site_sums),
             Subject::Agent => fill!(agents, AgentInterval, agent, agent_sums, team),
+            Subject::Break => {
+                let (rows, next) = self.rows(store, now_ms, &mut read)?;
+                let row = |row: Row<_>| reasons::of_break(row.start_utc_ms, &row.name, row.sums);
+                reasons::add_reasons(&mut reply.reasons, rows.into_iter().map(row));
+                next
+            }
         };
         reply.next_page_token = next.map(|at| at.to_string()).unwrap_or_default();
         Ok(read.map(|()| reply))
@@ -292,7 +303,10 @@ impl Reading {
                     |tenant, name| self.wants(tenant, name),
                     |tenant, name, sums| {
                         totals.add(TenantId::CLUSTER, self.called(tenant, name), sums);
-                        if !Member::read(name).team.is_empty() && !teams.contains(name) {
+                        if self.subject == Subject::Agent
+                            && !Member::read(name).team.is_empty()
+                            && !teams.contains(name)
+                        {
                             teams.insert(name.to_owned());
                         }
                     },
@@ -367,7 +381,7 @@ impl Reading {
     }
 
     fn wants(&self, tenant: TenantId, name: &str) -> bool {
-        let member = Member::read(name);
+        let member = Member::read(self.split_reason(name).1);
         self.tenant.is_none_or(|own| own == tenant)
             && self.name.as_ref().is_none_or(|own| own.as_str() == member.agent)
             && self.team.as_ref().is_none_or(|own| own.as_str() == member.team)
@@ -381,11 +395,20 @@ impl Reading {
     }
 
     fn called<'a>(&'a self, tenant: TenantId, name: &'a str) -> &'a str {
+        let (reason, member) = self.split_reason(name);
         match &self.naming {
-            Naming::Own => Member::read(name).agent,
+            Naming::Own => &name[..reason.len() + Member::read(member).agent.len()],
             Naming::ByTeam => Member::read(name).team,
             Naming::ByTenant(names) => names.get(&tenant).map_or("", String::as_str),
-            Naming::Together => "",
+            Naming::Together => reason,
+        }
+    }
+
+    /// The name of a break's entry begins with its reason and a slash.
+    fn split_reason<'a>(&self, name: &'a str) -> (&'a str, &'a str) {
+        match name.find('/') {
+            Some(slash) if self.subject == Subject::Break => name.split_at(slash + 1),
+            _ => ("", name),
         }
     }
 

@@ -43,15 +43,17 @@ fn mailbox(text: &str) -> Result<Mailbox, Status> {
             "an address has at most {ADDRESS_BYTES_MAX} bytes"
         )));
     }
-    let read = text.trim().parse().ok().filter(|_| !text.contains(char::is_control));
-    let read = read.and_then(|Mailbox { name, email }| {
-        Some(Mailbox::new(name, Address::new(email.user(), in_ascii(email.domain())?).ok()?))
-    });
-    read.ok_or_else(|| {
+    let unfit = || {
         Status::invalid_argument(format!(
             "{text:?} is no address of mail; write one, as amy@example.net"
         ))
-    })
+    };
+    if text.contains(char::is_control) {
+        return Err(unfit());
+    }
+    let Mailbox { name, email } = text.trim().parse().map_err(|_| unfit())?;
+    let domain = in_ascii(email.domain()).ok_or_else(unfit)?;
+    Ok(Mailbox::new(name, Address::new(email.user(), domain).map_err(|_| unfit())?))
 }
 
 /// A domain in small letters, and as servers without SMTPUTF8 need it (RFC 5890).
@@ -122,7 +124,7 @@ impl Post {
             .hello_name(ClientId::Domain(from.email.domain().to_owned()));
         if let Some(sealed) = &server.password {
             let password = seal::open(&gate.key, &MailServer::password_context(), sealed)
-                .map_err(|it| it.to_string())?;
+                .map_err(|error| error.to_string())?;
             transport = transport.credentials(Credentials::new(
                 server.user.clone(),
                 String::from_utf8_lossy(&password).into(),
@@ -149,7 +151,7 @@ impl Post {
             None => head.singlepart(text),
             Some((name, csv)) => {
                 let kind = header::ContentType::parse("text/csv; charset=utf-8")
-                    .map_err(|it| lasting(it.to_string()))?;
+                    .map_err(|error| lasting(error.to_string()))?;
                 head.multipart(
                     MultiPart::mixed()
                         .singlepart(text)
@@ -168,26 +170,57 @@ impl Post {
             }
         };
         match error.status().map(u16::from) {
-            // These are about the session or the sign-in, which an administrator can put right (RFC 4954 section 6).
-            Some(421 | 454 | 530 | 534 | 535 | 538) => {
-                Err(Failure::of_server(format!("the mail server has refused the session: {error}")))
+            Some(code) => {
+                let text = std::error::Error::source(&error).map(ToString::to_string);
+                Err(refusal(to, code, &text.unwrap_or_default()))
             }
-            // Servers say 554 when they do not relay for this host, and 5.4.5 when the sender's daily quota is used up.
-            Some(code)
-                if !error.is_permanent() || code == 554 || error.to_string().contains("5.4.5") =>
-            {
-                Err(Failure::passing(format!(
-                    "{to}: the mail server has refused it for now: {error}"
-                )))
-            }
-            Some(_) => Err(lasting(format!("the mail server has refused it: {error}"))),
-            None if error.is_client() && !to.is_ascii() => {
+            // A server that takes other mail from us lacks SMTPUTF8 (RFC 6531 section 3.2).
+            None if error.is_client() && !to.is_ascii() && self.can_sign_in().await => {
                 Err(lasting(format!("the mail server cannot take this address: {error}")))
             }
             None => Err(Failure::of_server(format!(
                 "the mail server cannot be used: {error}; check its host, port and security, and add a private authority to [ask] ca_file"
             ))),
         }
+    }
+
+    async fn can_sign_in(&self) -> bool {
+        let tried =
+            tokio::time::timeout(MAIL_WITHIN, Box::pin(self.transport.test_connection())).await;
+        matches!(tried, Ok(Ok(true)))
+    }
+}
+
+/// The subject and the detail of the enhanced status code with which a reply's text may begin (RFC 3463 section 2).
+fn enhanced_code(text: &str) -> Option<(u16, u16)> {
+    let mut numbers = text.split_whitespace().next()?.split('.').map(str::parse);
+    match (numbers.next()?, numbers.next()?, numbers.next()?, numbers.next()) {
+        (Ok(4 | 5), Ok(subject), Ok(detail), None) => Some((subject, detail)),
+        _ => None,
+    }
+}
+
+/// What a reply of the mail server means for the mail to one address. What an administrator can put right is tried again.
+fn refusal(to: &str, code: u16, text: &str) -> Failure {
+    let said = format!("{code} {text}");
+    match (code, enhanced_code(text)) {
+        (421, _) => Failure::of_server(format!("the mail server has closed the session: {said}")),
+        // RFC 4954 section 6.
+        (530 | 534 | 535 | 538, _) => Failure::of_server(format!(
+            "the mail server has refused the sign-in: {said}; check the user and the password"
+        )),
+        (..500, _) => {
+            Failure::passing(format!("{to}: the mail server has refused it for now: {said}"))
+        }
+        // The address, the size or the content is at fault.
+        (_, Some((1, 1..=3) | (2, 3) | (3, 4) | (6, _))) => {
+            Failure::lasting(format!("{to}: the mail server has refused it: {said}"))
+        }
+        // Servers say these when they do not relay for this host or sender, or when the sender's daily quota is used up.
+        (554, _) | (_, Some((7, _) | (1, 7 | 8) | (4, 5))) => Failure::passing(format!(
+            "{to}: the mail server does not pass it on: {said}; check the sender's address and the server's rules"
+        )),
+        _ => Failure::lasting(format!("{to}: the mail server has refused it: {said}")),
     }
 }
 
@@ -215,7 +248,9 @@ impl Mail for Api {
         )?;
         let same = |old: &MailServer| (&old.host, &old.user) == (&server.host, &server.user);
         let (_, is_known) = self
-            .read(api::Consistency::Linearizable.into(), |it| it.mail_server().is_some_and(same))
+            .read(api::Consistency::Linearizable.into(), |machine| {
+                machine.mail_server().is_some_and(same)
+            })
             .await?;
         match (server.user.is_empty(), asked.password.is_empty()) {
             (true, false) => {
@@ -255,7 +290,7 @@ impl Mail for Api {
     async fn test(&self, request: Request<api::TestMailRequest>) -> Answer<api::MailChangedReply> {
         let to = address(&request.get_ref().to)?.to_string();
         let (_, server) = self
-            .read(api::Consistency::Linearizable.into(), |it| it.mail_server().cloned())
+            .read(api::Consistency::Linearizable.into(), |machine| machine.mail_server().cloned())
             .await?;
         check_recipient(server.as_ref(), &to)?;
         let letter = Letter {
@@ -265,11 +300,14 @@ impl Mail for Api {
             file: None,
         };
         let gate = std::sync::Arc::clone(&self.gate);
-        let send = async move {
-            Post::new(&gate, server.as_ref())?.send(&letter, &to).await.map_err(|it| it.text)
-        };
+        let send = Box::pin(async move {
+            Post::new(&gate, server.as_ref())?
+                .send(&letter, &to)
+                .await
+                .map_err(|failure| failure.text)
+        });
         self.send_by_hand(TenantId::CLUSTER, async {
-            super::sender::aside(send).await.map_err(|it| it.text)?
+            super::sender::aside(send).await.map_err(|failure| failure.text)?
         })
         .await?;
         Ok(Response::new(api::MailChangedReply {}))
@@ -329,7 +367,26 @@ fn read_server(given: api::MailServer) -> Result<MailServer, Status> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::sender::Outlook, *};
+
+    // Goal: a report is given up only when no administrator could help, and one address holds up no other.
+    #[test]
+    fn replies_are_told_apart() {
+        for (code, text, outlook, words) in [
+            (535, "5.7.8 Authentication credentials invalid", Outlook::ServerIsUnusable, "sign-in"),
+            (421, "4.3.2 Shutting down", Outlook::ServerIsUnusable, "session"),
+            (454, "4.7.1 Relay access denied", Outlook::Passing, "for now"),
+            (554, "Message rejected", Outlook::Passing, "sender"),
+            (550, "5.4.5 Daily quota exceeded", Outlook::Passing, "sender"),
+            (553, "5.7.1 Sender address rejected", Outlook::Passing, "sender"),
+            (554, "5.6.0 Content refused", Outlook::Lasting, "refused it:"),
+            (550, "5.1.1 No user 5.4.5", Outlook::Lasting, "refused it:"),
+            (550, "", Outlook::Lasting, "refused it:"),
+        ] {
+            let failure = refusal("sue@example.net", code, text);
+            assert!(failure.outlook == outlook && failure.text.contains(words), "{failure:?}");
+        }
+    }
 
     // Goal: an address is read as people write it, and nothing in it can become another header.
     #[test]

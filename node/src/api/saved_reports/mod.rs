@@ -69,10 +69,12 @@ fn with_problem(machine: &Machine, row: &SavedReport) -> SavedReport {
 
 /// Refuses a name that nothing has, because that report would always be empty.
 fn check_only(view: View<'_>, ReportView { subject, only, .. }: &ReportView) -> Result<(), Status> {
-    let (Some(name), state, kind) =
-        (only, view.machine.queue(), subject.trim_start_matches("outgoing-"))
-    else {
-        return Ok(());
+    let Some(name) = only else { return Ok(()) };
+    let state = view.machine.queue();
+    let kind = match subject.as_str() {
+        "break" => "agent",
+        "outcome" => "queue",
+        other => other.trim_start_matches("outgoing-"),
     };
     let is_there = match kind {
         "agent" => view.agent_named(name).is_some(),
@@ -174,8 +176,8 @@ impl SavedReports for Api {
                     spec.name
                 )));
             }
-            if let Some(name) =
-                spec.webhook.as_ref().filter(|_| webhook_of(machine, &spec).is_none())
+            if let Some(name) = &spec.webhook
+                && webhook_of(machine, &spec).is_none()
             {
                 return Err(Status::not_found(format!(
                     "there is no webhook {name}; an administrator can add it"
@@ -224,9 +226,14 @@ impl SavedReports for Api {
         parcel.key = (!asked.idempotency_key.is_empty()).then_some(asked.idempotency_key);
         let (tenant, gate) = (parcel.spec.tenant, Arc::clone(&self.gate));
         // A slow server must not cost the last addresses their mail, so this goes on when the call gives up.
-        let send = async move { parcel.send(&gate, &core).await.map_err(|it| it.text) };
-        self.send_by_hand(tenant, async { tokio::spawn(send).await.map_err(|it| it.to_string())? })
-            .await?;
+        let send =
+            Box::pin(
+                async move { parcel.send(&gate, &core).await.map_err(|failure| failure.text) },
+            );
+        self.send_by_hand(tenant, async {
+            tokio::spawn(send).await.map_err(|error| error.to_string())?
+        })
+        .await?;
         Ok(Response::new(api::SavedReportChangedReply {}))
     }
 }
@@ -259,7 +266,7 @@ impl Api {
         let within =
             self.patience.map_or(SEND_WITHIN, |patience| patience * ANSWER_IN_PERCENT / 100);
         let late =
-            "a receiver has not answered in time, and may or may not have it; check its address"
+            "a receiver has not answered in time, and may or may not have it; check the mail server's host, port and security, or the webhook's address"
                 .to_owned();
         tokio::time::timeout(within, send)
             .await

@@ -20,7 +20,7 @@ use tonic::{Code, Status};
 
 use super::{
     mail::{Letter, Post, check_recipient},
-    sheet::Sheet,
+    sheet::{Sheet, in_lines},
     text,
     timing::{Next, SENT_WITHIN_MS, covered, timestamp, zone_of},
     webhook_of,
@@ -31,6 +31,7 @@ use crate::{
         Api,
         gate::Gate,
         paging::{Cursor, Look},
+        report::reasons::add_reasons,
         webhooks::message::{Endpoint, Message, NotTaken},
     },
     background::{self, Stopping},
@@ -160,8 +161,13 @@ async fn deliver(mut parcel: Parcel, gate: Arc<Gate>, core: Arc<Core>) {
             _ if parcel.taken_by.is_empty() => Sending::GivenUp,
             _ => Sending::Sent,
         };
-        let failure = failure.map(|it| {
-            it.text.chars().filter(|sign| !sign.is_control()).take(FAILURE_CHARACTERS_MAX).collect()
+        let failure = failure.map(|failure| {
+            failure
+                .text
+                .chars()
+                .filter(|sign| !sign.is_control())
+                .take(FAILURE_CHARACTERS_MAX)
+                .collect()
         });
         let (tenant, name, due) = (parcel.spec.tenant, parcel.spec.name.clone(), parcel.due);
         if failure.is_some() && noted.is_none() {
@@ -249,7 +255,7 @@ impl Parcel {
                     aside(async move {
                         let post = Post::new(&gate, server.as_ref()).map_err(Failure::of_server)?;
                         check_recipient(server.as_ref(), &to)
-                            .map_err(|it| Failure::lasting(it.message()))?;
+                            .map_err(|status| Failure::lasting(status.message()))?;
                         post.send(&contents.letter, &to).await
                     })
                     .await
@@ -303,11 +309,9 @@ impl Parcel {
             .await?;
         let figures = api.all_pages(asked).await?;
         let occasion = self.key.clone().unwrap_or_else(|| due.0.to_string());
-        let digest = TokenDigest::of(&format!(
-            "{}/{}/{}/{occasion}",
-            core.member.cluster, spec.tenant, spec.name
-        ))
-        .0;
+        let cluster = core.view(|replica, _| replica.0.cluster_at(due));
+        let digest =
+            TokenDigest::of(&format!("{cluster}/{}/{}/{occasion}", spec.tenant, spec.name)).0;
         let id: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
         let write = async move {
             let ReportSpec { name, title, view, author, .. } = &spec;
@@ -324,7 +328,7 @@ impl Parcel {
             let text = format!(
                 "{title}\n{days} ({})\n\n{}\nThe file has all rows. Tandem sends this as the saved report {name} of {}.\n",
                 view.time_zone,
-                Sheet::of(&view.subject, "all", &zone, &totals).in_lines(),
+                in_lines(&view.subject, &totals),
                 author.seen_from((spec.tenant != TenantId::DEFAULT).then_some(spec.tenant)),
             );
             let file = Some((format!("{name}-{first}.csv"), csv));
@@ -417,7 +421,12 @@ impl Api {
             all.agents.append(&mut page.agents);
             all.sites.append(&mut page.sites);
             all.outgoing.append(&mut page.outgoing);
-            if all.queues.len() + all.agents.len() + all.sites.len() + all.outgoing.len()
+            add_reasons(&mut all.reasons, page.reasons);
+            if all.queues.len()
+                + all.agents.len()
+                + all.sites.len()
+                + all.outgoing.len()
+                + all.reasons.len()
                 > REPORT_ROWS_MAX
             {
                 return Err(Failure::lasting(format!(

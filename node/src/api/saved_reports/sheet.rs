@@ -66,6 +66,51 @@ const OUTGOING: &[Column<api::OutgoingInterval>] = &[
     ("Talk (s)", |row| seconds(row.talk_ms)),
 ];
 
+const BREAK: &[Column<api::ReasonInterval>] = &[
+    ("Name", |row| row.name.clone()),
+    ("Reason", |row| row.reason.clone()),
+    ("Not ready (s)", |row| seconds(row.time_ms)),
+];
+const OUTCOME: &[Column<api::ReasonInterval>] = &[
+    ("Name", |row| row.name.clone()),
+    ("Outcome", |row| row.reason.clone()),
+    ("Contacts", |row| row.contacts.to_string()),
+    ("Talk (s)", |row| seconds(row.time_ms)),
+];
+
+/// Seconds as the console shows them: `4:05`, or `1:04:05`.
+fn as_clock(seconds: u64) -> String {
+    match (seconds / 3_600, seconds / 60 % 60, seconds % 60) {
+        (0, minutes, seconds) => format!("{minutes}:{seconds:02}"),
+        (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
+    }
+}
+
+/// The totals of a report for the text of its mail, one figure in each line.
+pub(super) fn in_lines(subject: &str, totals: &api::IntervalsReply) -> String {
+    let of_reason = |row: &api::ReasonInterval| {
+        let reason = if row.reason.is_empty() { "(none given)" } else { &row.reason };
+        let amount = if subject == "break" {
+            as_clock((row.time_ms + 500) / 1_000)
+        } else {
+            row.contacts.to_string()
+        };
+        format!("{reason}: {amount}\n")
+    };
+    if !totals.reasons.is_empty() {
+        return totals.reasons.iter().map(of_reason).collect();
+    }
+    let sheet = Sheet::of(subject, "all", &TimeZone::UTC, totals);
+    let Some(row) = sheet.rows.first() else {
+        return "Nothing was counted in this time.\n".to_owned();
+    };
+    let line = |(title, cell): (&&str, &String)| match (title.strip_suffix(" (s)"), cell.parse()) {
+        (Some(title), Ok(seconds)) => format!("{title}: {}\n", as_clock(seconds)),
+        _ => format!("{title}: {cell}\n"),
+    };
+    sheet.titles.iter().zip(row).skip(1).filter(|(_, cell)| !cell.is_empty()).map(line).collect()
+}
+
 impl Sheet {
     pub(super) fn of(
         subject: &str,
@@ -80,6 +125,8 @@ impl Sheet {
             "team" => Self::new(AGENT.get(1..).unwrap_or_default(), &figures.agents, |row| {
                 from(row.start_utc_ms)
             }),
+            "break" => Self::new(BREAK, &figures.reasons, |row| from(row.start_utc_ms)),
+            "outcome" => Self::new(OUTCOME, &figures.reasons, |row| from(row.start_utc_ms)),
             "site" => Self::new(SITE, &figures.sites, |row| from(row.start_utc_ms)),
             "outgoing-queue" | "outgoing-agent" => {
                 Self::new(OUTGOING, &figures.outgoing, |row| from(row.start_utc_ms))
@@ -111,13 +158,34 @@ impl Sheet {
         Ok(String::from_utf8_lossy(&writer.into_inner().map_err(csv::IntoInnerError::into_error)?)
             .into_owned())
     }
+}
 
-    /// The figures of its only row, one in a line.
-    pub(super) fn in_lines(&self) -> String {
-        let Some(row) = self.rows.first() else {
-            return "Nothing was counted in this time.\n".to_owned();
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: the text of a mail shows times as a clock does, and has a line for each reason.
+    #[test]
+    fn totals_are_readable() {
+        let agents = vec![api::AgentInterval {
+            answered: 7,
+            talk_ms: 3_845_000,
+            wrap_up_ms: 65_000,
+            ..<_>::default()
+        }];
+        let text = in_lines("agent", &api::IntervalsReply { agents, ..<_>::default() });
+        assert!(
+            text.starts_with("Answered: 7\nMissed: 0\nTalk: 1:04:05\nWrap-up: 1:05\n"),
+            "{text}"
+        );
+        let row = |reason: &str| api::ReasonInterval {
+            reason: reason.into(),
+            contacts: 2,
+            time_ms: 90_000,
+            ..<_>::default()
         };
-        let figures = self.titles.iter().zip(row).skip(1).filter(|(_, cell)| !cell.is_empty());
-        figures.map(|(title, cell)| format!("{title}: {cell}\n")).collect()
+        let totals = api::IntervalsReply { reasons: vec![row(""), row("lunch")], ..<_>::default() };
+        assert_eq!(in_lines("break", &totals), "(none given): 1:30\nlunch: 1:30\n");
+        assert_eq!(in_lines("outcome", &totals), "(none given): 2\nlunch: 2\n");
     }
 }

@@ -39,7 +39,7 @@ impl Next {
                 machine
                     .queue()
                     .calendar_named(spec.tenant, name)
-                    .and_then(|it| it.opens_after(after)),
+                    .and_then(|calendar| calendar.opens_after(after)),
             ),
         }
     }

@@ -181,7 +181,9 @@ impl Config for Api {
             }
             Some(version) => {
                 let (as_of, document) = self
-                    .read(asked.consistency, |machine| document_of(machine, tenant, version))
+                    .read(asked.consistency, |machine| {
+                        machine.document_at(tenant, version).cloned()
+                    })
                     .await?;
                 (as_of, version, text_of(version, document.as_ref())?)
             }
@@ -248,6 +250,7 @@ impl Api {
                 return Err(NoPlan::Refused(problems(taken)));
             }
             plan.warnings.extend(problems(around.of_plan((&state, &after), tenant)));
+            plan.missing_trunks = around.of_missing_trunks(&after, tenant);
             Ok(plan)
         });
         Ok((as_of, version, kept, made.await?))
@@ -420,13 +423,8 @@ fn snapshot(machine: &Machine, tenant: TenantId, back_to: Option<u64>) -> Snapsh
         rows: machine.queue().rows_with_lists(tenant, &CallerNumber::default()),
         version: machine.configuration_version(),
         kept: latest.is_some_and(|row| row.document.is_some()),
-        document: back_to.and_then(|version| document_of(machine, tenant, version)),
+        document: back_to.and_then(|version| machine.document_at(tenant, version).cloned()),
     }
-}
-
-/// The document that a version of a tenant is kept with.
-fn document_of(machine: &Machine, tenant: TenantId, version: u64) -> Option<Document> {
-    machine.configuration_of(tenant).find(|row| row.last == version)?.document.clone()
 }
 
 fn not_kept(version: u64) -> Status {
@@ -477,6 +475,7 @@ fn show_problem(problem: &Problem) -> api::ConfigProblem {
             line: place.line,
             column: place.column,
             message,
+            lacks_emergency_trunk: false,
         },
     }
 }
@@ -503,6 +502,11 @@ fn show_change(change: &Change) -> api::ConfigChange {
 }
 
 fn show_plan(plan: &Plan) -> api::ConfigPlan {
+    let missing_trunks = plan.missing_trunks.iter().cloned().map(|message| api::ConfigProblem {
+        message,
+        lacks_emergency_trunk: true,
+        ..<_>::default()
+    });
     let impact = &plan.impact;
     let queues = impact.queues.iter().map(|row| api::ConfigQueueImpact {
         queue: row.name.to_string(),
@@ -527,7 +531,7 @@ fn show_plan(plan: &Plan) -> api::ConfigPlan {
     api::ConfigPlan {
         changes: plan.changes.iter().map(show_change).collect(),
         impact: Some(impact),
-        warnings: plan.warnings.iter().map(show_problem).collect(),
+        warnings: plan.warnings.iter().map(show_problem).chain(missing_trunks).collect(),
         new_skills: plan.new_skills.iter().map(ToString::to_string).collect(),
         summary: plan.summary.clone(),
         ..<_>::default()

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use tandem_proto::api::v1::{self as api, setting_change::Edit as Asked};
 use tandem_routing::{
-    command::Command,
+    command::{Command, Rejection},
     ids::TenantId,
     name::Name,
     settings::{
@@ -23,6 +23,7 @@ use crate::{
         Api,
         center::queues::{called, put},
         name,
+        read::View,
         tenancy::refused,
     },
     center_config::{notation::with_defaults, text, wire},
@@ -47,6 +48,7 @@ impl Settings for Api {
         self.tenant_for(&asked.kind, &asked.tenant).await?;
         let (as_of, values) = self
             .look(&asked.tenant, asked.consistency, |view| {
+                self.must_see(view, kind, &name)?;
                 view.machine.queue().settings_of(kind, view.tenant, &name).map_err(refused)
             })
             .await?;
@@ -91,6 +93,35 @@ fn setting(kind: Kind, key: &str) -> Result<&'static Setting, Status> {
 }
 
 impl Api {
+    /// Keeps a reading of settings to the caller's purview.
+    fn must_see(&self, view: View<'_>, kind: Kind, name: &Name) -> Result<(), Status> {
+        let Some(visible) = view.visible else { return Ok(()) };
+        let missing = match kind {
+            Kind::Agent if view.agent_named(name).is_some() => return Ok(()),
+            Kind::Agent => Rejection::AgentMustExist(name.clone()),
+            Kind::Queue if visible.queues.contains(name) => return Ok(()),
+            Kind::Queue => Rejection::QueueMustExist(name.clone()),
+            Kind::Team if visible.is_limited_to_teams() && visible.has_team(Some(name)) => {
+                return Ok(());
+            }
+            Kind::Team => Rejection::TeamMustExist(name.clone()),
+            Kind::Tenant
+            | Kind::Site
+            | Kind::Calendar
+            | Kind::Number
+            | Kind::Trunk
+            | Kind::Phone
+            | Kind::Flow => {
+                let text = format!(
+                    "a {} serves all teams and queues, and this credential is limited to some",
+                    kind.word()
+                );
+                return Err(self.deny(Refused::OtherTeam, text));
+            }
+        };
+        Err(refused(missing))
+    }
+
     /// What a `Change` asks for. An agent's skills are spelled as the tenant has them: `french` means `French`.
     pub(crate) fn change_command(
         &self,

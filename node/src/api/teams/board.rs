@@ -14,7 +14,7 @@ use crate::api::{
     Api,
     center::agent_list::sorting_name,
     paging::{Cursor, Look},
-    read::{View, work_words},
+    read::{View, state_after_contact, work_words},
 };
 
 /// Tiles on one board.
@@ -65,7 +65,9 @@ pub(in crate::api) fn board()
                 || tiles.last_key_value().is_some_and(|(last, _)| place < *last)
             {
                 tiles.insert(place, tile(view, row, level));
-                (tiles.len() > TILES_MAX).then(|| tiles.pop_last());
+                if tiles.len() > TILES_MAX {
+                    tiles.pop_last();
+                }
             }
         });
         Ok(is_seen.then(|| api::BoardReply {
@@ -101,5 +103,6 @@ fn tile(view: View<'_>, row: &Agent, level: Option<Level>) -> api::Tile {
         lacks_phone: row.device != DeviceState::Registered && row.capacity.most(Channel::Voice) > 0,
         asks_for_help: asks_for_help(view, row),
         level: level.map_or("", Level::word).to_owned(),
+        then: state_after_contact(row).to_owned(),
     }
 }

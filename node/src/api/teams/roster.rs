@@ -128,7 +128,7 @@ impl Roster {
                     .range((tenant, None)..)
                     .take_while(|((owner, _), _)| *owner == tenant);
                 let serves = |queues: &[QueueId]| {
-                    queues.iter().filter_map(own_name).any(|it| purview.queues.contains(it))
+                    queues.iter().filter_map(own_name).any(|queue| purview.queues.contains(queue))
                 };
                 all.flat_map(|(_, members)| members).filter(|(.., queues)| serves(queues)).collect()
             }

@@ -31,7 +31,9 @@ fn said_of(files: &[&str]) -> (Vec<String>, Vec<String>) {
     let node = Reader { plan: Plan::of_region("GB"), ..Reader::default() };
     let (surroundings, states) =
         (Surroundings::of(&log.machine, &node), (&before, log.machine.queue()));
-    (surroundings.check_plan(states, tenant), surroundings.of_plan(states, tenant))
+    let warnings =
+        [surroundings.of_missing_trunks(states.1, tenant), surroundings.of_plan(states, tenant)];
+    (surroundings.check_plan(states, tenant), warnings.concat())
 }
 
 #[track_caller]

@@ -45,6 +45,7 @@ pub fn refound(
         state.0.learn_calls(later);
     }
     state.0.refound_storages(gap.origin.utc);
+    state.0.end_cluster(gap.origin.utc);
     let state = state.0.refounded(cluster, &founder, calls).map_err(|rejection| {
         format!("node {} cannot found a cluster on this state: {rejection}", config.node.id)
     })?;

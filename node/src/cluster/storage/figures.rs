@@ -106,7 +106,7 @@ pub(crate) fn has_only_hours(
     day: u64,
     now_ms: u64,
 ) -> Result<bool, StoreError> {
-    let is_old = subject == Subject::Agent && day + AGENT_QUARTER_DAYS * DAY_MS < now_ms;
+    let is_old = subject.is_kept_by_hours() && day + AGENT_QUARTER_DAYS * DAY_MS < now_ms;
     Ok(is_old && !has_quarter(store, subject, day, Written::InTime)?)
 }
 
@@ -161,9 +161,10 @@ impl Keeper {
                 from = day + DAY_MS;
             }
             for grain in Grain::ALL {
-                let days = match (subject, grain) {
-                    (Subject::Agent, Grain::Quarter) => self.kept_days.min(AGENT_QUARTER_DAYS),
-                    _ => self.kept_days,
+                let days = if subject.is_kept_by_hours() && grain == Grain::Quarter {
+                    self.kept_days.min(AGENT_QUARTER_DAYS)
+                } else {
+                    self.kept_days
                 };
                 drop_old(store, (subject, grain), (today, now), days * DAY_MS).await?;
             }
@@ -198,6 +199,7 @@ fn next_day(
         _ if !is_due => Vec::new(),
         Subject::Queue | Subject::Number => add_up::<QueueInterval>(store, subject, day)?,
         Subject::QueuesCalls | Subject::AgentsCalls => add_up::<OutgoingSums>(store, subject, day)?,
+        Subject::Break => add_up::<block::BreakSums>(store, subject, day)?,
         Subject::Site => add_up::<SiteSums>(store, subject, day)?,
         Subject::Agent => add_up::<AgentInterval>(store, subject, day)?,
     };
@@ -218,7 +220,7 @@ fn add_up<T: Sums>(store: &Store, subject: Subject, day: u64) -> Result<Vec<Row>
                 |_, _| true,
                 |tenant, name, sums| {
                     of_day.add(tenant, name, sums);
-                    if subject == Subject::Agent {
+                    if subject.is_kept_by_hours() {
                         of_hour.add(tenant, name, sums);
                     }
                 },

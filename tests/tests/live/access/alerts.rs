@@ -5,9 +5,9 @@ use std::{fs, time::Duration};
 use serde_json::{Value, json};
 
 use super::{
-    operator,
+    call, operator,
     outside::{Running, command},
-    prepare, said,
+    prepare, said, start, token,
 };
 use crate::support::{Lab, installed, until};
 
@@ -100,5 +100,120 @@ async fn alerts_and_reports_outlive_the_leader() {
             json!(["alert-ended", null])
         ]
     );
+    lab.end();
+}
+
+// Goal: a break is one alert while its reason and its team change. The reports split it by both, and count each contact under
+// the outcome that it has at last.
+#[tokio::test(flavor = "multi_thread")]
+async fn breaks_and_outcomes_are_reported() {
+    let lab = start().await;
+    for words in [
+        "team put north",
+        "team put south",
+        "queue put sales",
+        "queue number 8000 --queue sales",
+        "agent put amy --site lon --queue sales --capacity task=1",
+        "agent set amy --team north",
+        "alert put line --when break --red 0",
+        "agent login amy --not-ready lunch",
+    ] {
+        operator(&lab, words);
+    }
+    let alert_in = async |team: &str| {
+        let alert = || operator(&lab, "alert list")["alerts"][0].clone();
+        until("the alert is in this team", async || {
+            Some(alert()).filter(|alert| alert["team"] == team)
+        })
+        .await
+    };
+    let first = alert_in("north").await;
+    operator(&lab, "agent not-ready amy --reason training");
+    operator(&lab, "agent set amy --team south");
+    assert_eq!(alert_in("south").await["since_ms"], first["since_ms"]);
+    operator(&lab, "agent ready amy");
+    until("the alert ends", async || alert_events(&lab).get(1).cloned()).await;
+    assert_eq!(alert_events(&lab), [json!(["alert-fired", "red"]), json!(["alert-ended", null])]);
+
+    let rows = |words: &str, fields: [&str; 2]| {
+        let reply = operator(&lab, &format!("stats --by all {words}"));
+        let rows = reply["reasons"].as_array().unwrap().iter();
+        Value::from_iter(rows.map(|row| Value::from_iter(fields.map(|field| row[field].clone()))))
+    };
+    assert_eq!(
+        rows("--breaks --team north", ["name", "reason"]),
+        json!([["amy", "lunch"], ["amy", "training"]])
+    );
+    assert_eq!(
+        rows("--breaks --team south --together", ["name", "reason"]),
+        json!([["(all)", "training"]])
+    );
+
+    for codes in [&["sold"][..], &["later", "sold"], &[]] {
+        let id = operator(&lab, "contact add --to 8000 --channel task")["id"]
+            .as_str()
+            .unwrap()
+            .to_owned();
+        operator(&lab, &format!("contact accept {id} --agent amy"));
+        operator(&lab, &format!("contact end {id}"));
+        for code in codes {
+            operator(&lab, &format!("contact outcome {id} {code}"));
+        }
+        operator(&lab, "agent ready amy");
+    }
+    assert_eq!(
+        rows("--outcomes --queue sales", ["reason", "contacts"]),
+        json!([["", 1], ["sold", 2]])
+    );
+    assert_eq!(rows("--outcomes --team north", ["reason", "contacts"]), json!([]));
+    let csv = said(&lab.tandem(&[0], &["stats", "--outcomes", "--by", "all", "--csv"]));
+    assert!(
+        csv.contains("began,queue,outcome,contacts,talk_s") && csv.contains(",sales,sold,2,"),
+        "{csv}"
+    );
+    lab.end();
+}
+
+// Goal: a report that cannot be sent says why: its name is wrong, its server is dead, or its calendar or its author is gone.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_saved_report_says_what_is_wrong() {
+    let lab = start().await;
+    let refused = |words: &str, why: &str| {
+        let output = lab.tandem(&[0], &words.split(' ').collect::<Vec<_>>());
+        assert!(!output.status.success() && said(&output).contains(why), "{words}: {output:?}");
+    };
+    let apply = |text: &str| {
+        fs::write(lab.file("center.toml"), text).unwrap();
+        operator(
+            &lab,
+            &format!(
+                "config apply {} --yes --prune --tenant acme",
+                lab.file("center.toml").display()
+            ),
+        );
+    };
+    operator(&lab, "tenant put acme");
+    apply(
+        "[[queue]]\nname = 'sales'\n[[calendar]]\nname = 'office'\nsource = 'zone UTC; mon 09:00-10:00'\n",
+    );
+    // Nothing listens there.
+    let host = lab.cluster.sip(0).ip();
+    operator(
+        &lab,
+        &format!("mail set --host {host} --port 9 --security none --from reports@example.net"),
+    );
+    refused("report put typo --tenant acme --period today --only sails", "there is no queue sails");
+
+    let author = token(&lab, "sue --role supervisor --tenant acme");
+    let report = json!({"name": "day", "only": "sales", "period": "today", "calendar": "office", "mail_to": ["sue@example.net"]});
+    let (status, answer) =
+        call(&lab, 0, "SavedReports/Put", &author, json!({"report": report})).await;
+    assert_eq!(status, 200, "{answer}");
+    refused("report send day --tenant acme", "the mail server cannot be used");
+    apply("[[queue]]\nname = 'sales'\n");
+    let failure = operator(&lab, "report list --tenant acme")["reports"][0]["failure"].to_string();
+    assert!(failure.contains("calendar office has been removed"), "{failure}");
+    operator(&lab, "token revoke sue --tenant acme");
+    refused("report send day --tenant acme", "may no longer see");
     lab.end();
 }

@@ -15,8 +15,18 @@ const PLANTED: &str = "zebra";
 const OWN: &str = "north";
 const TEAMS: [(&str, &str, &str); 2] =
     [(OWN, "8001", "+441632960111"), (PLANTED, "8002", "+441632960777")];
-const SUBJECTS: [&str; 8] =
-    ["queue", "agent", "team", "number", "site", "tenant", "outgoing-queue", "outgoing-agent"];
+const SUBJECTS: [&str; 10] = [
+    "queue",
+    "agent",
+    "team",
+    "number",
+    "site",
+    "tenant",
+    "outgoing-queue",
+    "outgoing-agent",
+    "break",
+    "outcome",
+];
 
 async fn readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, String)> {
     let mut answers = all_readable(lab, token, agent).await;
@@ -24,6 +34,7 @@ async fn readable(lab: &Lab, token: &str, agent: &str) -> Vec<(String, String)> 
         SUBJECTS.map(|subject| ("Statistics/Report", json!({"subject": subject, "by": "all"})));
     let others = [
         ("Teams/Board", json!({})),
+        ("Settings/Show", json!({"kind": "agent", "name": agent})),
         ("Desk/Directory", json!({"agent": agent})),
         ("Desk/Choices", json!({"agent": agent})),
         ("Contacts/Search", json!({"caller_numbers": "CALLER_NUMBERS_SHOWN"})),
@@ -104,6 +115,7 @@ async fn teams_are_apart() {
         "Contacts/List",
         "Contacts/Search",
         "Recordings/List",
+        "Settings/Show",
         "Statistics/Report",
         "Teams/Board",
     ] {
@@ -162,6 +174,19 @@ async fn teams_are_apart() {
             // A refusal may repeat what was asked for.
             assert!(status != 200 || !answer.to_string().contains(PLANTED), "{name}: {answer}");
         }
+    }
+    // Another team's agent is refused as one who does not exist, so nothing tells what they are doing.
+    let own_call = operator(lab, "contact list --queue north")["contacts"][0]["id"].clone();
+    for (name, request, field) in [
+        ("Settings/Show", json!({"kind": "agent"}), "name"),
+        ("Conversations/Transfer", json!({"id": own_call}), "agent"),
+        ("Conversations/Supervise", json!({"id": own_call, "mode": "listen"}), "supervisor"),
+        ("Dialling/Call", json!({"agent": OWN}), "to_agent"),
+    ] {
+        let mut request = request;
+        request[field] = PLANTED.into();
+        let (status, answer) = call(lab, 1, name, &own, request).await;
+        assert_eq!((status, &answer["reason"]), (404, &json!("unknown_agent")), "{name}: {answer}");
     }
     assert_eq!(state(), before);
 

@@ -94,6 +94,9 @@ impl Machine {
             .ok_or(Refusal::AgentMayNotSupervise)?;
         let colleague =
             self.queue.agent_numbered(own.tenant, number).ok_or(Refusal::UnknownTarget)?;
+        if !self.queue.supervises(own, colleague) {
+            return Err(Refusal::AgentMayNotSupervise);
+        }
         let WorkState::Busy(contact) = colleague.work else { return Err(Refusal::NoConversation) };
         let tenant = self.check_supervisor(contact, agent, Mode::Listen)?;
         // A colleague who is lent talks with another tenant's caller.

@@ -1,18 +1,20 @@
-//! Samples of what machine version 23 has brought: teams, purviews, alerts and saved reports.
+//! Samples of what machine versions 23 and 24 have brought: teams, purviews, alerts, saved reports and breaks.
 
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     access::{AccessCommand, Author, Grant, Purview, Role, Token, TokenDigest},
     alerts::{Alert, AlertCommand, AlertRule, AlertSpec, Level, Measure, Reading, Verdict},
+    alone::Sums,
     command::{Command, Rejection},
     feed::What,
-    figures::teams::TeamInterval,
+    figures::{block::BreakSums, teams::TeamInterval},
     history::{
         EndedContact,
         record::{PassedTeams, Record, Teams},
     },
-    ids::{ContactId, Ordinal},
+    ids::{ClusterId, ContactId, Ordinal},
     recording::Scene,
+    refounding::FormerCluster,
     saved_reports::{
         MailSecurity, MailServer, Period, ReportSpec, ReportView, SavedReport, SavedReportCommand,
         Sending, Timing,
@@ -21,7 +23,7 @@ use tandem_cluster::{
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Rejection as Rule},
-    entity::{AgentInterval, EndReason},
+    entity::{AgentInterval, BreakInterval, EndReason},
     time::{ClusterTime, Millis, UtcMillis},
 };
 
@@ -31,8 +33,16 @@ use crate::common::{GROUP, Sim, TENANT, name};
 const FILE: &str = "teams-since-23.hex";
 
 fn check<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(label: &str, value: &T) {
+    check_in(FILE, label, value);
+}
+
+fn check_in<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(
+    file: &'static str,
+    label: &str,
+    value: &T,
+) {
     let now = postcard::to_stdvec(value).unwrap();
-    let kept = Samples::read(FILE).expect(label, &now);
+    let kept = Samples::read(file).expect(label, &now);
     assert_eq!(postcard::from_bytes::<T>(&kept).as_ref(), Ok(value), "{label} is read differently");
     assert_eq!(hex(&kept), hex(&now), "{label} is written differently");
 }
@@ -194,4 +204,20 @@ fn saved_reports_keep_their_encoding() {
         ),
     );
     check("password_context", &MailServer::password_context());
+}
+
+// Goal: the same for the figures of breaks, and for the cluster that a restored one was before.
+#[test]
+fn breaks_keep_their_encoding() {
+    let (file, time) = ("teams-since-24.hex", Millis(70_000));
+    let name = "lunch/amy/north".to_owned();
+    let row = BreakInterval {
+        start: ClusterTime(9),
+        tenant: TENANT,
+        name,
+        time,
+        in_other_teams: Millis(4),
+    };
+    check_in(file, "breaks", &(row, Sums::Break(BreakSums { time })));
+    check_in(file, "former_cluster", &FormerCluster { cluster: ClusterId(7), until: UtcMillis(8) });
 }

@@ -436,3 +436,43 @@ async fn an_operator_says_serve_alone() {
     check_books(&center, &ALL).await;
     center.close().await;
 }
+
+// Goal: a site that serves alone shows its own alerts, and they make no event. Its breaks and its records keep their teams.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lone_site_judges_its_rules() {
+    let mut center = open_serving(&[LON], &[("amy", LON, "english")]).await;
+    for words in [
+        "team put north",
+        "team put south",
+        "agent set amy --team north",
+        "alert put long --when talk --red 0",
+    ] {
+        center.run(words);
+    }
+    center.run_at(LON, "alert rules").unwrap();
+    border(&center, LON, LinkState::Down);
+    until_alone(&center, "after the cut", LON).await;
+    center.run_at(LON, "agent not-ready amy --reason lunch").unwrap();
+    ready(&center, LON, "amy");
+    let caller = first_call(&mut center, LON, "english").await;
+    let talk = answers(&center, "amy", &caller).await;
+    let firing = async || {
+        Ok(Vec::from_iter(
+            rows(&center.run_at(LON, "alert list")?, "alerts").map(|row| row["agent"].clone()),
+        ))
+    };
+    center.until_shows("the rule fires at lon", vec![Value::from("amy")], firing).await;
+    center.run_at(FRA, "agent set amy --team south").unwrap();
+    hang_up(&talk).await;
+    center.until_shows("the alert ends at lon", Vec::new(), firing).await;
+
+    border(&center, LON, LinkState::Up);
+    until_merged(&center, &ALL).await;
+    let events = center.text(&["events", "--from", "oldest", "--until-now", "--format", "json"]);
+    assert!(events.contains("\"amy\"") && !events.contains("alert-"), "{events}");
+    let breaks = center.run("stats --breaks --by all --team north");
+    assert!(rows(&breaks, "reasons").any(|row| row["reason"] == "lunch"), "{breaks}");
+    assert_eq!(rows(&center.run("contact search --team north"), "records").count(), 1);
+    check_books(&center, &ALL).await;
+    center.close().await;
+}

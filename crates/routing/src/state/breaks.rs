@@ -1,0 +1,140 @@
+//! Splits the time in which agents are not ready by its reason.
+//!
+//! The rows have what has ended in the running interval. A break that outlasts an interval is added when that interval's
+//! figures are read.
+
+use std::collections::BTreeMap;
+
+use super::{State, counting::Spent};
+use crate::{
+    entity::{Agent, BreakInterval, LoginState, WorkState},
+    ids::TenantId,
+    limits::{INTERVAL_MS, INTERVAL_OFF_MS},
+    name::Name,
+    table::Row,
+    time::{ClusterTime, Millis},
+    versions::BREAK_REASONS_SINCE,
+};
+
+impl State {
+    /// Counts the part of a time that has passed in the running interval, if it was a break.
+    pub(super) fn count_break(&mut self, spent: &Spent, share: Millis) {
+        let name =
+            self.agents.get(&spent.agent).and_then(|row| self.name_of_break(row, &spent.work));
+        if let Some(name) = name {
+            self.add_to_break(spent.tenant, name, share);
+        }
+    }
+
+    /// Adds to the running interval. `name` is that of a [`BreakInterval`].
+    pub fn add_to_break(&mut self, tenant: TenantId, name: String, time: Millis) {
+        self.update_break(tenant, name, |row| row.time += time);
+    }
+
+    /// An agent is about to join this team. A break that runs stays with their former team up to now.
+    pub(crate) fn share_break(&mut self, tenant: TenantId, agent: &Name, team: Option<&str>) {
+        let Some(row) = self.agent_named(tenant, agent) else { return };
+        let Some(reason) = self.reason_of_break(&row.work) else { return };
+        let before = break_name(reason, agent, self.team_of(row).as_ref().map(Name::as_str));
+        let after = break_name(reason, agent, team);
+        let so_far = self.time_on_break(row, self.interval(), self.counters.now);
+        if before != after && so_far > Millis(0) {
+            self.add_to_break(tenant, before, so_far);
+            self.update_break(tenant, after, |row| row.in_other_teams += so_far);
+        }
+    }
+
+    /// The time of all breaks in an interval before `end`, by their tenants and the names of [`BreakInterval`]s.
+    #[must_use]
+    pub fn breaks_in(
+        &self,
+        start: ClusterTime,
+        end: ClusterTime,
+    ) -> BTreeMap<(TenantId, String), Millis> {
+        let mut times = self.running_breaks(start, end);
+        let rows = self.break_intervals.iter_from(&(start, TenantId(0), String::new()));
+        for row in rows.take_while(|row| row.start == start) {
+            let time: &mut Millis = times.entry((row.tenant, row.name.clone())).or_default();
+            time.0 = (time.0 + row.time.0).saturating_sub(row.in_other_teams.0);
+        }
+        times
+    }
+
+    /// A corrected clock has moved the beginning of the running interval, which was `before`. The new interval counts a
+    /// running break whole again, so it must leave out what the one before could not.
+    pub fn carry_breaks_over(&mut self, before: ClusterTime) {
+        let running = self.running_breaks(before, self.interval());
+        let rows = self.break_intervals.iter_from(&(before, TenantId(0), String::new()));
+        for row in rows.take_while(|row| row.start == before).cloned().collect::<Vec<_>>() {
+            let counted = row.time
+                + running.get(&(row.tenant, row.name.clone())).copied().unwrap_or_default();
+            let left = Millis(row.in_other_teams.0.saturating_sub(counted.0));
+            if left > Millis(0) {
+                self.update_break(row.tenant, row.name, |row| row.in_other_teams = left);
+            }
+        }
+        self.break_intervals.commit();
+    }
+
+    fn running_breaks(
+        &self,
+        start: ClusterTime,
+        end: ClusterTime,
+    ) -> BTreeMap<(TenantId, String), Millis> {
+        let of_agent = |row: &Agent| {
+            Some((
+                (row.tenant, self.name_of_break(row, &row.work)?),
+                self.time_on_break(row, start, end),
+            ))
+        };
+        self.logged_in_agents().filter_map(of_agent).collect()
+    }
+
+    fn name_of_break(&self, agent: &Agent, work: &WorkState) -> Option<String> {
+        let reason = self.reason_of_break(work)?;
+        Some(break_name(reason, &agent.name, self.team_of(agent).as_ref().map(Name::as_str)))
+    }
+
+    fn reason_of_break<'a>(&self, work: &'a WorkState) -> Option<&'a str> {
+        let (WorkState::NotReady(why) | WorkState::Paused { why, .. }) = work else { return None };
+        self.goes_by(BREAK_REASONS_SINCE).then(|| why.word())
+    }
+
+    /// How much of an agent's present state lies between two times. The side that has their phone counts it.
+    fn time_on_break(&self, agent: &Agent, start: ClusterTime, end: ClusterTime) -> Millis {
+        if agent.login == LoginState::LoggedOut || self.is_away(agent.id) {
+            return Millis(0);
+        }
+        end.since(agent.work_since.max(start))
+    }
+
+    fn update_break(
+        &mut self,
+        tenant: TenantId,
+        name: String,
+        change: impl Fn(&mut BreakInterval),
+    ) {
+        let start = self.interval();
+        let mut row = BreakInterval { start, tenant, name, ..BreakInterval::default() };
+        if self.break_intervals.update(&row.key(), &change).is_some() {
+            return;
+        }
+        // More rows go than come. A corrected clock may return to the interval before, so that one stays.
+        let is_old =
+            |row: &&BreakInterval| start.since(row.start).0 > INTERVAL_MS + INTERVAL_OFF_MS;
+        for key in
+            self.break_intervals.iter().take(2).filter(is_old).map(Row::key).collect::<Vec<_>>()
+        {
+            self.break_intervals.remove(&key);
+        }
+        change(&mut row);
+        self.break_intervals.insert(row);
+    }
+}
+
+fn break_name(reason: &str, agent: &Name, team: Option<&str>) -> String {
+    match team {
+        Some(team) => format!("{reason}/{agent}/{team}"),
+        None => format!("{reason}/{agent}"),
+    }
+}

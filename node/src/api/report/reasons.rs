@@ -1,0 +1,143 @@
+//! The reports of breaks by their reason, and of contacts by their outcome.
+//!
+//! An outcome can be given or changed long after its contact, so outcomes are counted from the contact records.
+
+use std::{collections::BTreeMap, time::Instant};
+
+use jiff::tz::TimeZone;
+use tandem_cluster::figures::block::BreakSums;
+use tandem_proto::api::v1 as api;
+use tonic::Status;
+
+use super::periods::By;
+use crate::{
+    api::{Api, HISTORY_PAGE_WITHIN, paging::PAGE_ROWS_MAX},
+    cluster::storage::figures::DAY_MS,
+};
+
+/// Adds the rows of a page to those of a report, which then has one row for each period, name and reason, in that order.
+pub fn add_reasons(
+    rows: &mut Vec<api::ReasonInterval>,
+    more: impl IntoIterator<Item = api::ReasonInterval>,
+) {
+    rows.extend(more);
+    // This sort takes linear time for what is in order already.
+    rows.sort_by(|one, other| key_of(one).cmp(&key_of(other)));
+    rows.dedup_by(|next, kept| {
+        let is_same = key_of(next) == key_of(kept);
+        if is_same {
+            kept.contacts += next.contacts;
+            kept.time_ms += next.time_ms;
+        }
+        is_same
+    });
+}
+
+fn key_of(row: &api::ReasonInterval) -> (u64, &str, &str) {
+    (row.start_utc_ms, &row.name, &row.reason)
+}
+
+/// `name` has the reason, a slash, and the agent unless all are added together.
+pub(super) fn of_break(start_utc_ms: u64, name: &str, sums: BreakSums) -> api::ReasonInterval {
+    let (reason, agent) = name.split_once('/').unwrap_or((name, ""));
+    let (name, reason) = (agent.to_owned(), reason.to_owned());
+    api::ReasonInterval { start_utc_ms, name, reason, contacts: 0, time_ms: sums.time.0 }
+}
+
+impl Api {
+    pub(super) async fn count_outcomes(
+        &self,
+        asked: api::ReportRequest,
+        by: By,
+        zone: &TimeZone,
+    ) -> Result<api::IntervalsReply, Status> {
+        let (began, api) = (Instant::now(), self.narrowed(&asked.tenant, &asked.team).await?);
+        let mut search = api::SearchContactsRequest {
+            consistency: asked.consistency,
+            tenant: asked.tenant,
+            from_utc_ms: asked.from_utc_ms,
+            to_utc_ms: asked.to_utc_ms,
+            queue: asked.name,
+            page_token: asked.page_token,
+            ..<_>::default()
+        };
+        let (mut reply, mut counts) =
+            (api::IntervalsReply::default(), BTreeMap::<_, (u64, u64)>::new());
+        loop {
+            let page = api.find_records(search.clone()).await?;
+            for record in page.records.into_iter().filter(has_outcome_to_give) {
+                let queue = if asked.together {
+                    String::new()
+                } else {
+                    api.queue_to_count(&record, &search.queue)
+                };
+                let start_utc_ms = match by.period_at(zone, record.began_utc_ms) {
+                    Some(period) if by != By::All => period.start,
+                    _ => asked.from_utc_ms,
+                };
+                let (contacts, time_ms) =
+                    counts.entry((start_utc_ms, queue, record.outcome)).or_default();
+                *contacts += 1;
+                *time_ms += record.talked_ms;
+            }
+            reply.as_of = reply.as_of.or(page.as_of);
+            reply.incomplete |= page.incomplete;
+            search.consistency = api::Consistency::Local.into();
+            search.page_token = page.next_page_token;
+            if search.page_token.is_empty()
+                || counts.len() >= PAGE_ROWS_MAX
+                || began.elapsed() > HISTORY_PAGE_WITHIN
+            {
+                break;
+            }
+        }
+        let row = |((start_utc_ms, name, reason), (contacts, time_ms))| api::ReasonInterval {
+            start_utc_ms,
+            name,
+            reason,
+            contacts,
+            time_ms,
+        };
+        let kept_ms = self.membership.config().node.history_days * DAY_MS;
+        Ok(api::IntervalsReply {
+            reasons: counts.into_iter().map(row).collect(),
+            next_page_token: search.page_token,
+            kept_from_utc_ms: self.core()?.utc().0.saturating_sub(kept_ms),
+            ..reply
+        })
+    }
+
+    /// The queue that was asked for, or else the contact's last one that the caller sees.
+    fn queue_to_count(&self, record: &api::ContactRecord, asked: &str) -> String {
+        let counts = |queue: &&String| {
+            (asked.is_empty() || queue.eq_ignore_ascii_case(asked))
+                && self.visible.as_ref().is_none_or(|visible| visible.has_queue(queue))
+        };
+        record.queues.iter().rfind(counts).cloned().unwrap_or_default()
+    }
+}
+
+/// A caller who gave up in the queue must not count as an outcome that somebody forgot.
+fn has_outcome_to_give(record: &api::ContactRecord) -> bool {
+    !record.outcome.is_empty() || !record.agents.is_empty() && record.direction != "internal"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: rows that several pages repeat become one, and the oldest come first.
+    #[test]
+    fn pages_are_added_up() {
+        let row = |start_utc_ms, reason: &str, contacts| api::ReasonInterval {
+            start_utc_ms,
+            reason: reason.to_owned(),
+            contacts,
+            time_ms: contacts * 10,
+            name: "sales".to_owned(),
+        };
+        let mut rows = vec![row(2, "sold", 1)];
+        add_reasons(&mut rows, [row(1, "sold", 4), row(2, "", 1), row(2, "sold", 2)]);
+        assert_eq!(rows, [row(1, "sold", 4), row(2, "", 1), row(2, "sold", 3)]);
+    }
+}
