@@ -3,7 +3,7 @@
 
 use tandem_sim::plan::{
     Plan, Report, alone, calling, conversations, drills, emergency, encryption, flows, oversight,
-    run, shrink, swarm, trunks,
+    run, shrink, swarm, teams, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -193,6 +193,17 @@ fn seeds_with_all_features() {
     assert_eq!(unmet, []);
 }
 
+// Goal: alerts fire once and breaks count once, for the right team, beside all other features.
+#[test]
+fn seeds_with_teams() {
+    let reached = play(teams::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    for what in ["alert", "break-in-a-team", "merged"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+    let clock_corrected_after_a_move = 1_031;
+    play(teams::FIRST_SEED + clock_corrected_after_a_move, 1);
+}
+
 // Goal: the faults that these seeds have found between two features do not come back.
 #[test]
 fn seeds_that_found_faults() {
@@ -268,6 +279,7 @@ fn a_few_seeds_of_each_kind() {
         emergency::FIRST_SEED,
         alone::FIRST_SEED,
         swarm::FIRST_SEED,
+        teams::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }

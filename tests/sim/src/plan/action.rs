@@ -30,6 +30,8 @@ pub enum Action {
     Dial { deed: super::calling::Deed },
     /// Something happens that matters to a site that serves alone.
     Alone { deed: super::alone::Deed },
+    /// An agent changes teams or takes a break, or the alert rule is judged.
+    Team { deed: super::teams::Deed, node: u64 },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -138,6 +140,7 @@ impl Action {
                 | Self::HangUp { .. }
                 | Self::Hold { .. }
                 | Self::Wish { .. }
+                | Self::Team { .. }
                 | Self::Phone { .. }
                 | Self::Ready { .. }
                 | Self::Login { .. }
@@ -157,6 +160,7 @@ impl Action {
         match self {
             Self::Call { node, .. }
             | Self::Ready { node, .. }
+            | Self::Team { node, .. }
             | Self::Login { node, .. }
             | Self::Crash { node, .. }
             | Self::PowerLoss { node }

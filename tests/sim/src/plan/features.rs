@@ -70,6 +70,9 @@ pub struct Features {
     /// The nodes whose sites serve alone when they are cut off.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub serve_alone: Vec<u64>,
+    /// There are teams, and an alert rule.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub teams: bool,
 }
 
 impl Features {

@@ -153,6 +153,7 @@ fn features(chance: &mut Chance) -> Features {
         stores_voicemail: false,
         video: false,
         serve_alone: Vec::new(),
+        teams: false,
     }
 }
 

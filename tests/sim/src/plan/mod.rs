@@ -17,6 +17,7 @@ pub mod run;
 mod settle;
 pub mod shrink;
 pub mod swarm;
+pub mod teams;
 pub mod trunks;
 
 use serde::{Deserialize, Serialize};
@@ -69,7 +70,8 @@ impl Plan {
             calling::FIRST_SEED..emergency::FIRST_SEED => calling::add_to(plan),
             emergency::FIRST_SEED..alone::FIRST_SEED => emergency::add_to(plan),
             alone::FIRST_SEED..swarm::FIRST_SEED => alone::add_to(plan),
-            swarm::FIRST_SEED.. => swarm::add_to(plan),
+            swarm::FIRST_SEED..teams::FIRST_SEED => swarm::add_to(plan),
+            teams::FIRST_SEED.. => teams::add_to(plan),
         }
     }
 

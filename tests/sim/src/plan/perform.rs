@@ -32,6 +32,7 @@ pub(super) fn perform(world: &mut World, action: &Action) -> bool {
         Action::Wish { which, wish, by } => super::conversations::perform(world, *which, wish, *by),
         Action::Dial { deed } => super::calling::perform(world, deed).is_some(),
         Action::Alone { deed } => super::alone::perform(world, deed).is_some(),
+        Action::Team { deed, node } => super::teams::perform(world, *deed, *node).is_some(),
         Action::Flow { what } => super::flows::perform(world, what),
         Action::Oversee { which, deed, node } => {
             super::oversight::perform(world, *which, *deed, *node).is_some()

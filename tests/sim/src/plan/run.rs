@@ -57,7 +57,7 @@ pub struct Report {
     /// What has befallen which drill in which phase.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub blows: BTreeSet<(&'static str, Phase, Blow)>,
-    /// What has happened to recorded, supervised and outgoing calls, and to lone sites.
+    /// What has happened to recorded, supervised and outgoing calls, to lone sites and to teams.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overseen: BTreeSet<&'static str>,
     /// The features that have met in one call or one fault.
@@ -167,7 +167,7 @@ fn report(seed: u64, world: &World) -> Report {
         steps: flows::steps_entered(world),
         blows: world.drills.dealt.clone(),
         overseen: &(&world.checks.oversight.reached | &world.checks.calling.reached)
-            | &world.checks.alone.reached,
+            | &(&world.checks.alone.reached | &world.checks.teams.reached),
         pairs: world.checks.meetings.pairs(),
         virtual_ms: at,
         digest: trace.digest(),
@@ -251,6 +251,9 @@ fn build(seed: u64, features: &Features) -> World {
     if let Some(manners) = features.carrier {
         trunks::build(&mut world, manners);
     }
+    if features.teams {
+        super::teams::build(&mut world);
+    }
     world.checks.set_up_by = world.log.index;
     world.run(200);
     world.net = features.network.net();
@@ -267,6 +270,9 @@ fn close_books(world: &mut World, plan: &Plan) {
     let mut wrong = judge::history(world, answered as usize);
     wrong.extend(judge::figures(world));
     wrong.extend(admitted_in_vain(world, plan));
+    if plan.features.teams {
+        wrong.extend(world.checks.teams.check_breaks(&world.log.machine));
+    }
     // Plans make relays full, and stop them.
     let is_planned = |text: &String| text.ends_with("FULL") || text.ends_with("RETIRING");
     let unexpected = checks::unexpected(world).into_iter().filter(|text| !is_planned(text));

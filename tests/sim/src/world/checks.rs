@@ -71,6 +71,8 @@ pub struct Checks {
     pub calling: calling::Judge,
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
+    /// The judges of alerts and breaks.
+    pub teams: super::teams::Judge,
     pub(super) emergencies: Vec<super::emergency::Dialled>,
     pub(super) help: super::emergency::Judge,
     /// The index of the last entry that has set the center up.

@@ -49,6 +49,8 @@ impl World {
             self.checks.judge.after_entry(&self.log.machine, applied, index)
         };
         self.checks.violations.extend(wrong);
+        let wrong = self.checks.teams.after_entry(&self.log.machine, applied);
+        self.checks.violations.extend(wrong);
         for node in self.nodes.keys().copied().collect::<Vec<_>>() {
             self.tell_of_log(node);
         }

@@ -30,6 +30,7 @@ pub mod relays;
 pub mod replica;
 mod shell;
 pub mod srtp;
+pub mod teams;
 pub mod text;
 pub mod trace;
 pub mod ua;
