@@ -124,9 +124,6 @@ impl Api {
             }
             None => None,
         };
-        if let Some(target) = &target {
-            self.must_see_callee(&tenant, target).await?;
-        }
         Ok((ConversationRequest { id, idempotency_key, tenant }, target))
     }
 

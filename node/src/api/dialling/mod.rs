@@ -46,7 +46,6 @@ impl Dialling for Api {
                 ));
             }
         };
-        self.must_see_callee(&asked.tenant, &target).await?;
         let command = OutgoingCommand::Call {
             tenant: self.tenant(&asked.tenant).await?,
             agent,

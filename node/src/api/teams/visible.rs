@@ -6,12 +6,10 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use tandem_cluster::{
     access::Purview,
-    calls::conversation::{Refusal, Target},
     history::record::{Record, Teams, Way},
     ids::{AgentId, TenantId},
     limits::PURVIEW_NAMES_MAX,
     machine::Machine,
-    outgoing::Callee,
     recording::{Scene, catalog::Made},
 };
 use tandem_proto::api::v1 as api;
@@ -24,7 +22,6 @@ use tonic::Status;
 
 use crate::api::{
     Api,
-    change::refusal,
     contacts::explain::Subject,
     name, name_if_any,
     read::View,
@@ -240,29 +237,6 @@ impl Api {
             self.visible = Some(Arc::new(roster.visible(tenant, purview)));
         }
         Ok(())
-    }
-
-    /// Refuses to call an agent outside the caller's purview. The log's answer would tell what that agent is doing.
-    pub(in crate::api) async fn must_see_callee(
-        &self,
-        tenant: &str,
-        target: &Target,
-    ) -> Result<(), Status> {
-        if self.visible.is_none() {
-            return Ok(());
-        }
-        let is_hidden = |view: View<'_>| {
-            let Ok(Callee::Agent(id)) = view.machine.look_up([view.tenant; 2], target) else {
-                return Ok(false);
-            };
-            Ok(!view.machine.queue().agents().get(&id).is_some_and(|row| view.sees_agent(row)))
-        };
-        let unknown = match (self.look(tenant, 0, is_hidden).await?.1, target) {
-            (false, _) => return Ok(()),
-            (true, Target::Agent(name)) => Refusal::Queue(Rejection::AgentMustExist(name.clone())),
-            (true, _) => Refusal::UnknownTarget,
-        };
-        Err(refusal(&tandem_cluster::command::Rejection::Conversation(unknown)))
     }
 
     /// The same call, which sees only the team that its request names.

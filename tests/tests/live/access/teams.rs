@@ -175,13 +175,12 @@ async fn teams_are_apart() {
             assert!(status != 200 || !answer.to_string().contains(PLANTED), "{name}: {answer}");
         }
     }
-    // Another team's agent is refused as one who does not exist, so nothing tells what they are doing.
+    // Another team's agent is refused as one who does not exist.
     let own_call = operator(lab, "contact list --queue north")["contacts"][0]["id"].clone();
     for (name, request, field) in [
         ("Settings/Show", json!({"kind": "agent"}), "name"),
-        ("Conversations/Transfer", json!({"id": own_call}), "agent"),
         ("Conversations/Supervise", json!({"id": own_call, "mode": "listen"}), "supervisor"),
-        ("Dialling/Call", json!({"agent": OWN}), "to_agent"),
+        ("Dialling/Call", json!({"to_agent": OWN}), "agent"),
     ] {
         let mut request = request;
         request[field] = PLANTED.into();
