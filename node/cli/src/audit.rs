@@ -9,8 +9,8 @@ use super::{
     CliError, Connection, Reading,
     connect::{Session, block_on},
     events::clock,
+    moments,
     output::{self, or_dash},
-    stats,
 };
 
 /// Without --from and --to, so much of the past is shown.
@@ -26,10 +26,10 @@ const RECORDS_MAX: usize = 1_000_000;
 pub(super) struct Arguments {
     /// Start of the period in this computer's time zone: 09:00 (today), 2026-12-24, '2026-12-24 09:00', today or
     /// yesterday. Or a time in UTC, as the table has it [default: seven days before its end].
-    #[arg(long, value_name = "TIME", value_parser = stats::from)]
+    #[arg(long, value_name = "TIME", value_parser = moments::from)]
     from: Option<Timestamp>,
     /// End of the period, written like --from. A date without a time includes that whole day.
-    #[arg(long, value_name = "TIME", value_parser = stats::to)]
+    #[arg(long, value_name = "TIME", value_parser = moments::to)]
     to: Option<Timestamp>,
     /// Show only what this person or program did: a name, or with its kind, as 'token crm'.
     #[arg(

@@ -8,9 +8,9 @@ use tandem_proto::api::v1::{self as api, call_request, promise_request};
 use super::{
     CliError, Form, Reading,
     connect::Session,
+    moments::{self, utc_ms},
     output::{self, duration, or_dash},
     records::time,
-    stats::{self, utc_ms},
 };
 
 #[derive(Debug, Subcommand)]
@@ -83,7 +83,7 @@ pub(super) struct Whom {
 fn due(text: &str) -> Result<Timestamp, String> {
     let wanted =
         "write a time of day, as 16:30, 'tomorrow 10:00' or '2027-01-04 09:00 America/New_York'";
-    let today = stats::in_its_zone(text)?.1.date();
+    let today = moments::in_its_zone(text)?.1.date();
     let text = text.trim().to_lowercase();
     let tomorrow = today.tomorrow().map_err(|error| error.to_string())?;
     let dated = text
@@ -91,7 +91,10 @@ fn due(text: &str) -> Result<Timestamp, String> {
         .replace("today", &today.to_string())
         .to_uppercase();
     // A date alone would mean midnight.
-    text.contains(':').then(|| stats::from(&dated).ok()).flatten().ok_or_else(|| wanted.to_owned())
+    text.contains(':')
+        .then(|| moments::from(&dated).ok())
+        .flatten()
+        .ok_or_else(|| wanted.to_owned())
 }
 
 pub(super) async fn run(session: &Session, form: Form, command: Command) -> Result<(), CliError> {

@@ -13,9 +13,9 @@ use super::{
     CliError, Connection, Reading,
     config::files,
     connect::{Session, block_on},
+    moments,
     output::{self, duration, or_dash},
     settings::done,
-    stats,
 };
 use tandem_node::rpc::flows_client::FlowsClient;
 
@@ -76,7 +76,7 @@ struct Test {
     caller: Option<String>,
     /// Time of the call in this computer's time zone, such as 09:00 or '2026-12-24 09:00' [default:
     /// now].
-    #[arg(long, value_name = "TIME", value_parser = stats::from, group = "when")]
+    #[arg(long, value_name = "TIME", value_parser = moments::from, group = "when")]
     at: Option<Timestamp>,
     /// Treat all calendars as open.
     #[arg(long, group = "when")]

@@ -39,6 +39,7 @@ mod joining;
 mod login;
 mod mail;
 mod members;
+mod moments;
 mod offline;
 mod options;
 mod output;

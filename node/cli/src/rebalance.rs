@@ -340,7 +340,7 @@ fn status(reply: &PlanStatusReply) -> String {
         return plans;
     }
     let rows = reply.schedules.iter().map(|row| {
-        let next = super::stats::local(row.next_turn_utc_ms)
+        let next = super::moments::local(row.next_turn_utc_ms)
             .map(|at| at.strftime("%Y-%m-%d %H:%M").to_string());
         let plan = row.plan.as_ref().map(options).unwrap_or_default();
         [

@@ -14,8 +14,8 @@ use tandem_proto::api::v1 as api;
 use super::{
     CliError, Form, Reading,
     connect::Session,
+    moments::{self, utc_ms},
     output::{self, duration, or_dash},
-    stats::{self, utc_ms},
     stats_cells::seconds,
 };
 
@@ -67,16 +67,16 @@ pub(super) enum Command {
 pub(super) struct Search {
     /// Only contacts that began at or after this time, in this computer's time zone: 09:00 (today), 2026-12-24,
     /// '2026-12-24 09:00', today or yesterday.
-    #[arg(long, value_name = "TIME", value_parser = stats::from)]
+    #[arg(long, value_name = "TIME", value_parser = moments::from)]
     from: Option<Timestamp>,
     /// Only contacts that began before this time. A date without a time includes that whole day.
-    #[arg(long, value_name = "TIME", value_parser = stats::to)]
+    #[arg(long, value_name = "TIME", value_parser = moments::to)]
     to: Option<Timestamp>,
     /// Only contacts that ended at or after this time. Exports by the end miss no contact that was still open.
-    #[arg(long, value_name = "TIME", value_parser = stats::from)]
+    #[arg(long, value_name = "TIME", value_parser = moments::from)]
     ended_from: Option<Timestamp>,
     /// Only contacts that ended before this time. A date without a time includes that whole day.
-    #[arg(long, value_name = "TIME", value_parser = stats::to)]
+    #[arg(long, value_name = "TIME", value_parser = moments::to)]
     ended_to: Option<Timestamp>,
     /// Only contacts that passed this queue.
     #[arg(long)]
@@ -316,7 +316,9 @@ async fn search(session: &Session, form: Form, asked: Search) -> Result<(), CliE
 }
 
 pub(super) fn time(utc_ms: u64) -> String {
-    stats::local(utc_ms).map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string()).unwrap_or_default()
+    moments::local(utc_ms)
+        .map(|at| at.strftime("%Y-%m-%d %H:%M:%S").to_string())
+        .unwrap_or_default()
 }
 
 fn table(reply: &api::SearchContactsReply) -> String {
@@ -392,7 +394,7 @@ fn cells(row: api::ContactRecord) -> [String; 21] {
         row.direction,
         row.result,
         row.placed_by,
-        stats::in_utc(row.began_utc_ms),
-        stats::in_utc(row.ended_utc_ms),
+        moments::in_utc(row.began_utc_ms),
+        moments::in_utc(row.ended_utc_ms),
     ]
 }

@@ -2,7 +2,7 @@
 
 use tandem_proto::api::v1::{AgentInterval, OutgoingInterval, QueueInterval, SiteInterval};
 
-use super::stats::{local, or_removed};
+use super::{moments::local, stats::or_removed};
 
 pub(super) const QUEUE_COLUMNS: [&str; 28] = [
     "began",

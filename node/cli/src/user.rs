@@ -222,7 +222,7 @@ fn sessions_table(reply: &api::ListSessionsReply) -> String {
             role,
             tenant,
             rights,
-            super::stats::in_utc(open.expires_utc_ms),
+            super::moments::in_utc(open.expires_utc_ms),
         ]
     });
     output::table(["who", "by", "role", "tenant", "rights", "until"], rows)

@@ -15,9 +15,9 @@ use tandem_proto::api::v1 as api;
 use super::{
     CliError, Connection, Form, Reading,
     connect::{Session, block_on},
+    moments::{self, utc_ms},
     output::{self, duration, or_dash},
     records::time,
-    stats::{self, utc_ms},
 };
 
 #[derive(Debug, Args)]
@@ -119,10 +119,10 @@ enum Command {
 #[derive(Debug, Args)]
 struct Filter {
     /// Only recordings that began at or after this time, as 2026-11-01 or today.
-    #[arg(long, value_name = "TIME", value_parser = stats::from)]
+    #[arg(long, value_name = "TIME", value_parser = moments::from)]
     from: Option<Timestamp>,
     /// Only recordings that began before this time. A date includes its day.
-    #[arg(long, value_name = "TIME", value_parser = stats::to)]
+    #[arg(long, value_name = "TIME", value_parser = moments::to)]
     to: Option<Timestamp>,
     /// Only calls that passed this queue.
     #[arg(long)]
