@@ -67,7 +67,7 @@ export interface DeskQueue { name: string; waiting: number; outcomes: string[]; 
 export interface DirectoryRequest { agent: string; tenant: string; search: string; }
 export interface DirectoryReply { agents: Colleague[]; queues: DeskQueue[]; }
 export interface DeskChoicesRequest { agent: string; tenant: string; }
-export interface DeskChoices { break_reasons: string[]; flows: string[]; }
+export interface DeskChoices { break_reasons: string[]; flows: string[]; has_lines: boolean; emergency_address: string; }
 export interface CallerHistoryRequest { id: string; tenant: string; }
 export interface CallerHistoryReply { note: string; earlier: ContactRecord[]; incomplete: boolean; }
 export interface DisplayNamesRequest { agent: string; tenant: string; agents: string[]; queues: string[]; }
@@ -183,7 +183,7 @@ export interface Callback { to: string; asked_ago_ms: number; tries: number; nex
 export interface Leg { id: string; role: string; owner: number; epoch: number; phase: string; control: string; relay: string; codec: string; transport: string; is_audio_encrypted: boolean; }
 export interface ShowContactRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; tenant: string; }
 export interface ExplainRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; agent: string; limit: number; tenant: string; with_note: boolean; }
-export interface Explanation { as_of?: AsOf; contact?: Contact; ahead: number; decision?: Decision; failed_offers: FailedOffer[]; agents: AgentReason[]; more_agents: boolean; story: Event[]; story_is_cut: boolean; trail: TrailMark[]; outcome: string; note: string; }
+export interface Explanation { as_of?: AsOf; contact?: Contact; ahead: number; decision?: Decision; failed_offers: FailedOffer[]; agents: AgentReason[]; more_agents: boolean; story: Event[]; story_is_cut: boolean; trail: TrailMark[]; outcome: string; note: string; lines: LineQuality[]; }
 export interface TraceRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); id: string; tenant: string; }
 export interface TraceReply { as_of?: AsOf; contact?: Contact; steps: TraceStep[]; events: Event[]; media: LegMedia[]; missing: string[]; }
 export interface TraceStep { utc_us: number; node: string; leg: string; agent: string; kind: string; direction: string; text: string; cseq: string; has_body: boolean; peer: string; transport: string; }
@@ -420,7 +420,7 @@ export interface Team { name: string; display_name: string; parent: string; agen
 export interface RemoveTeamRequest { name: string; idempotency_key: string; tenant: string; }
 export interface BoardRequest { tenant: string; team: string; queues: string[]; }
 export interface BoardReply { as_of?: AsOf; tiles: Tile[]; states: Record<string, number>; }
-export interface Tile { agent: string; display_name: string; team: string; work: string; reason: string; in_state_ms: number; contact: string; queue: string; on_hold_ms?: number; lacks_phone: boolean; asks_for_help: boolean; level: string; then: string; }
+export interface Tile { agent: string; display_name: string; team: string; work: string; reason: string; in_state_ms: number; contact: string; queue: string; on_hold_ms?: number; lacks_phone: boolean; asks_for_help: boolean; level: string; then: string; line?: LineQuality; }
 export interface ListAlertsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface AlertList { alerts: Alert[]; total: number; as_of?: AsOf; }
 export interface Alert { rule: string; measure: string; level: string; queue: string; agent: string; team: string; amount: number; since_ms: number; }
@@ -442,6 +442,17 @@ export interface SetMailRequest { server?: MailServer; password: string; idempot
 export interface RemoveMailRequest { idempotency_key: string; }
 export interface TestMailRequest { to: string; }
 export interface MailChangedReply { }
+export interface LinesState { as_of?: AsOf; node: string; cut_off: boolean; relays: LineRelay[]; lines: string[]; calls: LineCall[]; turn?: TurnServer; web_urls: string[]; }
+export interface LineRelay { name: string; region: string; }
+export interface TurnServer { urls: string[]; username: string; credential: string; }
+export interface LineCall { id: string; kind: string; state: string; lines: string[]; contact: string; party: string; queue: string; auto_answer: boolean; }
+export interface OpenLineRequest { agent: string; tenant: string; relay: string; offer: string; }
+export interface OpenLineReply { line: string; answer: string; }
+export interface LineCallRequest { agent: string; tenant: string; call: string; lines: string[]; }
+export interface CallForHelpRequest { agent: string; tenant: string; number: string; lines: string[]; }
+export interface LineReply { call: string; }
+export interface WidgetRequest { number: string; secret: string; relay: string; offer: string; call: string; lines: string[]; }
+export interface LineQuality { agent: string; relay: string; loss_percent: number; jitter_ms: number; round_trip_ms?: number; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -552,6 +563,13 @@ export interface Calls {
   "Hosts.List": [ListHostsRequest, ListHostsReply];
   "Hosts.Put": [PutHostRequest, HostChangedReply];
   "Hosts.Remove": [RemoveHostRequest, HostChangedReply];
+  "Lines.CallForHelp": [CallForHelpRequest, LineReply];
+  "Lines.Close": [LineCallRequest, LineReply];
+  "Lines.HangUp": [LineCallRequest, LineReply];
+  "Lines.Open": [OpenLineRequest, OpenLineReply];
+  "Lines.Ring": [LineCallRequest, LineReply];
+  "Lines.Take": [LineCallRequest, LineReply];
+  "Lines.Watch": [WatchDeskRequest, LinesState];
   "Mail.Remove": [RemoveMailRequest, MailChangedReply];
   "Mail.Set": [SetMailRequest, MailChangedReply];
   "Mail.Show": [ShowMailRequest, ShowMailReply];
@@ -644,4 +662,10 @@ export interface Calls {
   "Webhooks.Put": [PutWebhookRequest, PutWebhookReply];
   "Webhooks.Remove": [WebhookRequest, RemoveWebhookReply];
   "Webhooks.Test": [WebhookRequest, TestWebhookReply];
+  "Widgets.Call": [WidgetRequest, LineReply];
+  "Widgets.Close": [WidgetRequest, LineReply];
+  "Widgets.Get": [WidgetRequest, LinesState];
+  "Widgets.HangUp": [WidgetRequest, LineReply];
+  "Widgets.Open": [WidgetRequest, OpenLineReply];
+  "Widgets.Take": [WidgetRequest, LineReply];
 }

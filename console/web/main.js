@@ -4,9 +4,10 @@ import { h, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call } from "./lib/api.js";
 import { center, takeUpdate } from "./lib/center.js";
-import { closeDialog, Dialog, Messages, optionsOf, select } from "./lib/controls.js";
+import { button, closeDialog, Dialog, Messages, optionsOf, select } from "./lib/controls.js";
 import { dateAndTime, timeOfDay } from "./lib/format.js";
 import { displayNames, forgetDisplayNames } from "./lib/names.js";
+import { browserPhone } from "./lib/own-phone.js";
 import { useCall, useReading } from "./lib/reading.js";
 import { address, replace, route, tenant } from "./lib/route.js";
 import { deskAgent, keepSession, may, ownAgent, ownName, session, wallToken } from "./lib/session.js";
@@ -125,6 +126,9 @@ const PAGES = {
     needs: "Sessions.WhoAmI",
   },
 };
+/** In another site's frame, the console is only a desk, and only for the agents of the tenant who has allowed that site. */
+const framedFor = top === self ? undefined : (new URLSearchParams(location.search).get("desk") ?? "");
+
 /** Nodes come and go, and the console must know their addresses before it needs them. */
 const IDENTITY_EVERY_MS = 60_000;
 
@@ -161,6 +165,26 @@ function Content({ shown }) {
   const draw = loadedPages.get(shown);
   if (draw) return h(draw, {});
   return outcome === "failed" ? page({ title: shown.title }, empty(t.common.failed, t.common.reloadAdvice)) : loading();
+}
+
+/** @type {typeof import("./pages/phone/bar.js") | undefined} */
+let phoneModule;
+
+function OwnPhone() {
+  const whose = useStore(browserPhone);
+  const [outcome, setOutcome] = useState("");
+  useEffect(() => {
+    if (!whose) return;
+    import("./pages/phone/bar.js").then(
+      (module) => {
+        phoneModule = module;
+        setOutcome("loaded");
+      },
+      () => setOutcome("failed"),
+    );
+  }, [whose]);
+  if (whose && phoneModule) return h(phoneModule.PhoneBar, { key: JSON.stringify(whose), whose });
+  return whose && outcome === "failed" && notice(t.common.reloadAdvice, "bad");
 }
 
 function Freshness() {
@@ -220,7 +244,8 @@ function firstPage() {
 }
 
 function Frame() {
-  const name = useStore(route).page || firstPage();
+  const asked = useStore(route).page || firstPage();
+  const name = framedFor === undefined ? asked : "desk";
   const shown = Object.hasOwn(PAGES, name) ? PAGES[name] : undefined;
   const token = session.value?.token ?? "";
   const isStale = usePart(link, ({ state }) => state !== "live" && state !== "connecting");
@@ -266,7 +291,7 @@ function Frame() {
     : may(shown.needs)
       ? h(Content, { key: `${name} ${scope}`, shown })
       : page({ title: shown.title }, empty(t.common.refused, t.common.refusedAdvice));
-  const isBare = name === "wallboard" || ownAgent() !== "";
+  const isBare = name === "wallboard" || ownAgent() !== "" || framedFor !== undefined;
   return html`
     <div class="frame ${isBare ? "bare" : ""} ${name === "wallboard" ? "wall" : ""}">
       ${!isBare && html`<button type="button" class="skip" onClick=${() => document.querySelector("main")?.focus()}>${t.common.skip}</button><${Sidebar} shown=${name} />`}
@@ -279,9 +304,10 @@ function Frame() {
           <div class="row">
             ${watches && !isBare && html`<${Bell} />`}
             ${(may("Center.Watch") || name === "desk") && html`<${Freshness} />`}
-            ${!wallToken && html`<a class="account" href=${address("account")}>${ownName()}</a>`}
+            ${!wallToken && framedFor === undefined && html`<a class="account" href=${address("account")}>${ownName()}</a>`}
           </div>
         </header>
+        ${!wallToken && html`<${OwnPhone} />`}
         <main tabindex="-1" class=${isStale ? "not-live" : ""}><${Trouble} />${watches && html`<${Attention} isWall=${name === "wallboard"} />`}${content}</main>
       </div>
     </div>`;
@@ -292,6 +318,8 @@ function Console() {
   useEffect(() => {
     if (!signedIn) closeDialog();
   }, [signedIn]);
+  if (signedIn && framedFor !== undefined && !(ownAgent() && (signedIn.identity.tenant || "default") === framedFor))
+    return html`<main class="sign-in">${notice(t.phone.notInFrame, "warn")}${button(t.phone.otherUser, () => keepSession(null))}</main>`;
   if (!signedIn && wallToken) return html`<main class="sign-in">${notice(t.wall.linkEnded, "bad")}</main>`;
   return html`${signedIn ? html`<${Frame} key=${signedIn.token} />` : html`<${SignIn} />`}<${Dialog} /><${Messages} />`;
 }

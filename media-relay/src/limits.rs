@@ -17,6 +17,41 @@ pub const EMERGENCY_SESSIONS: usize = 32;
 /// Open files that the relay needs beside its sessions.
 /// Each session needs two more; the relay does not start with fewer.
 pub const FILES_RESERVED: u64 = 256;
+/// Lines to browsers at one relay. An agent's browser has two, at different relays.
+/// At the limit: a further line is refused, and the browser asks the next relay.
+pub const LINES_MAX: usize = 12_000;
+/// Those of them that belong to widgets.
+/// At the limit: the oldest one that carries no call is closed. If all carry one, a further line is refused.
+pub const CALLERS_LINES_MAX: usize = 2_000;
+/// The lines of one agent, or of one visitor, at one relay.
+/// At the limit: the oldest one that carries no call is closed. If all carry one, a further line is refused.
+pub const HOLDERS_LINES_MAX: usize = 8;
+/// Connections to `[relay] line_tcp_port` that belong to one line. A browser makes one from each of its networks.
+/// At the limit: further ones are closed.
+pub const LINE_CONNECTIONS_MAX: usize = 4;
+/// The length of a line's name, in bytes.
+pub const LINE_NAME_LEN_MAX: usize = 128;
+/// How often a relay looks for lines whose browser is gone.
+pub const LINES_SWEPT_EVERY: Duration = Duration::from_millis(500);
+/// Time for a browser to connect its line. The relay keeps the handshake that long, to repeat its last packets.
+/// At the limit: the line is closed.
+pub const HANDSHAKE_WITHIN: Duration = Duration::from_secs(15);
+/// Packets of handshakes that wait at one relay.
+/// At the limit: further ones are dropped, and browsers repeat them.
+pub const HANDSHAKE_PACKETS_WAITING_MAX: usize = 1_024;
+/// Packets of its handshake that one line may send in a second.
+pub const HANDSHAKE_PACKETS_PER_SECOND_MAX: u64 = 20;
+/// Connections to `[relay] line_tcp_port` that have not shown a line's password yet.
+/// At the limit: further ones are closed.
+pub const STRANGERS_MAX: usize = 512;
+/// Those of them that come from one address.
+pub const STRANGERS_PER_ADDRESS_MAX: usize = 64;
+/// Time for a connection to show a line's password.
+pub const STRANGER_STAYS: Duration = Duration::from_secs(3);
+/// Silence on a line's connection after which it is closed. Chromium checks a path that it does not use every 25 s.
+pub const CONNECTION_SILENT_MAX: Duration = Duration::from_secs(40);
+/// Packets that wait for a slow connection. Later ones are dropped, because audio that is late by more is of no use.
+pub const CONNECTION_PACKETS_WAITING_MAX: usize = 25;
 /// Most media threads that may be configured.
 pub const WORKERS_MAX: u32 = 32;
 

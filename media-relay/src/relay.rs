@@ -36,11 +36,11 @@ use crate::{
     control::{Control, NodesOnly, events::EventHub},
     counters::Counters,
     limits::{
-        CALL_BYTES_MAX, CALL_TIMEOUT, CALLS_PER_CONNECTION_MAX, FILES_RESERVED, LEAVE_MAX,
-        LEAVE_QUIET_MAX, SOUNDS_BYTES_MAX, STOP_GRACE, TICK,
+        CALL_BYTES_MAX, CALL_TIMEOUT, CALLS_PER_CONNECTION_MAX, LEAVE_MAX, LEAVE_QUIET_MAX,
+        SOUNDS_BYTES_MAX, STOP_GRACE, TICK,
     },
     link::{LinkIdentity, LinkSetup, LinkStartError, LinkThread, Links},
-    media::{MediaPlane, PlaneSetup, Workers},
+    media::{LineThreads, LinesNotStarted, MediaPlane, PlaneSetup, Workers},
     ports::PortPool,
     process::{DataDir, DataDirError},
     sounds::SoundStore,
@@ -98,6 +98,9 @@ pub enum StartError {
     /// Links.
     #[error(transparent)]
     Links(#[from] LinkStartError),
+    /// The ports or the certificate for browsers.
+    #[error(transparent)]
+    Lines(#[from] LinesNotStarted),
     /// The control port is in use, or may not be used.
     #[error(
         "the control port {address} (TCP) cannot be opened: {error}; another relay or program has \
@@ -142,6 +145,7 @@ pub struct Relay {
     ended: watch::Receiver<Option<EndReason>>,
     // Declared in the order in which they end.
     runtime: Option<Background>,
+    lines: Option<LineThreads>,
     workers: Option<Workers>,
     links: Option<LinkThread>,
     _data_dir: DataDir,
@@ -209,6 +213,7 @@ impl Relay {
             plane: &plane,
         })?;
         plane.set_links(Arc::clone(&links));
+        let lines = config.has_lines().then(|| LineThreads::start(&plane, config)).transpose()?;
         let vitals = Arc::new(Vitals {
             relay: relay.clone(),
             clock,
@@ -253,6 +258,7 @@ impl Relay {
             stop,
             ended,
             runtime: Some(runtime),
+            lines,
             workers: Some(workers),
             links: Some(link_thread),
             _data_dir: data_dir,
@@ -339,6 +345,9 @@ impl Relay {
             runtime.stop(STOP_GRACE);
         }
         self.plane.remove_all();
+        if let Some(lines) = self.lines.take() {
+            lines.stop();
+        }
         if let Some(links) = self.links.take() {
             links.stop();
         }
@@ -492,16 +501,19 @@ fn check_media_address(address: IpAddr) -> Result<(), StartError> {
 /// Raises the limit of open files to what the sessions need.
 fn allow_open_files(config: &RelayConfig) -> Result<(), StartError> {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-    let needed = u64::from(config.sessions_max) * 2 + FILES_RESERVED;
+    let needed = config.files_for_sessions();
     let limit = getrlimit(Resource::Nofile);
-    if limit.current.is_none_or(|current| current >= needed) {
+    // Browsers' connections get what the system allows. One that finds no file is refused, and its browser goes elsewhere.
+    let wanted =
+        (needed + LineThreads::files_needed(config)).min(limit.maximum.unwrap_or(u64::MAX));
+    if limit.current.is_none_or(|current| current >= wanted.max(needed)) {
         return Ok(());
     }
     if let Some(allowed) = limit.maximum.filter(|maximum| *maximum < needed) {
         let sessions = config.sessions_max;
         return Err(StartError::OpenFiles { sessions, needed, allowed });
     }
-    let raised = Rlimit { current: Some(needed), maximum: limit.maximum };
+    let raised = Rlimit { current: Some(wanted), maximum: limit.maximum };
     setrlimit(Resource::Nofile, raised).map_err(|error| StartError::System(error.into()))
 }
 

@@ -29,6 +29,7 @@ const PACKETS_LEAST: u64 = 50;
 const LINK_WINDOW: Duration = Duration::from_secs(10);
 
 const SCORES: &[f64] = &[2.0, 3.1, 3.6, 4.0, 4.2, 4.3];
+const LOSSES: &[f64] = &[0.001, 0.005, 0.01, 0.03, 0.1];
 const JITTERS: &[f64] = &[0.001, 0.005, 0.01, 0.02, 0.04, 0.08];
 const ROUND_TRIPS: &[f64] = &[0.01, 0.05, 0.1, 0.2, 0.3, 0.6];
 
@@ -51,6 +52,13 @@ tandem_common::declare!(MEDIA, "Relay: audio of phones and trunks", Process {
         "Round trip to the phone or trunk at the end of each such leg, if it sent RTCP reports.";
 });
 
+tandem_common::declare!(LINES, "Relay: lines to browsers", Process {
+    LINES_OPEN: Gauge "tandem_relay_lines" [] "Lines that browsers have at this relay, spare ones too.";
+    LINE_LOSS: Histogram(LOSSES) "tandem_line_loss_ratio" [] "The share of a browser's packets that never arrived, for each leg on a line that ended with 50 packets or more.";
+    LINE_JITTER: Histogram(JITTERS) "tandem_line_jitter_seconds" [] "Jitter (RFC 3550) of what the browser sent, at the end of each such leg.";
+    LINE_ROUND_TRIP: Histogram(ROUND_TRIPS) "tandem_line_round_trip_seconds" [] "Round trip to the browser at the end of each such leg, if it lasted long enough to measure that.";
+});
+
 tandem_common::declare!(LINKS, "Relay: links to other relays", Process {
     LINK_UP: Gauge "tandem_link_up" [peer] "1 while the connection to the relay named peer stands. Each relay keeps a link to every other one.";
     LINK_DETOURED: Gauge "tandem_link_detoured" [peer] "1 while the link fails and its audio goes through a third relay.";
@@ -67,7 +75,7 @@ tandem_common::declare!(LINKS, "Relay: links to other relays", Process {
 });
 
 /// Everything that a relay serves.
-pub const GROUPS: &[Group] = &[PROCESS, MEDIA, LINKS];
+pub const GROUPS: &[Group] = &[PROCESS, MEDIA, LINES, LINKS];
 
 /// Counts the quality of a leg whose session has ended.
 pub(crate) fn leg_ended(leg: &LegStatistics) {
@@ -83,6 +91,18 @@ pub(crate) fn leg_ended(leg: &LegStatistics) {
     JITTER.observe(&[], jitter_us as f64 / 1e6);
     if round_trip_us > 0 {
         ROUND_TRIP.observe(&[], round_trip_us as f64 / 1e6);
+    }
+}
+
+/// Notes the quality of a leg on a line once more, apart from that of SIP phones and trunks.
+pub(crate) fn leg_on_line_ended(leg: &LegStatistics) {
+    if leg.received < PACKETS_LEAST {
+        return;
+    }
+    LINE_LOSS.observe(&[], leg.lost as f64 / (leg.lost + leg.received) as f64);
+    LINE_JITTER.observe(&[], f64::from(leg.jitter_us) / 1e6);
+    if leg.round_trip_us > 0 {
+        LINE_ROUND_TRIP.observe(&[], f64::from(leg.round_trip_us) / 1e6);
     }
 }
 
@@ -171,6 +191,7 @@ impl Source for Probe {
         page.set(&AUTHORITY_EXPIRY, &[], vitals.credentials.authority_ends_s() as f64);
         page.flag(&READY, &[], self.ready().is_ok());
         page.number(&SESSIONS, &[], self.plane.session_count() as u64);
+        page.number(&LINES_OPEN, &[], self.plane.line_count() as u64);
         page.number(&SESSIONS_MAX, &[], vitals.sessions_max.into());
         // A series that begins with its first count hides that count from `increase`.
         for audio in ["heard", "silent"] {

@@ -32,7 +32,7 @@ const SHOWN: &[(&str, &[&str])] = &[
     ("tls", &["ca", "cert", "key", "relay_cert", "relay_key"]),
     ("log", &["format", "level"]),
     ("telemetry", &["listen", "relay_listen"]),
-    ("web", &["listen", "url", "cert", "key", "shared_url", "trusted_proxies"]),
+    ("web", &["listen", "url", "cert", "key", "shared_url", "trusted_proxies", "turn_urls"]),
     ("ask", &["ca_file", "no_proxy"]),
     ("drill", &["ports"]),
 ];

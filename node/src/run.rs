@@ -246,10 +246,11 @@ async fn serve_calls(
     tokio::spawn(outbound_trunk::keep(Arc::clone(&core), trunk, membership.registrations()));
     tokio::spawn(web_address::keep(Arc::clone(&core), config.web.origin()));
     tokio::spawn(refusals::keep(Arc::clone(&core), Arc::clone(&config)));
+    let lines_at = config.relay.has_lines().then(|| settings.relay.clone());
     let witness = relay::keep_witness(Arc::clone(&core), config, membership.registrations());
     tokio::spawn(witness);
     let driver = Driver::new(core, recordings, reports, settings, sockets);
-    if let Err(error) = thread.spawn(driver.run(membership.registrations())).await
+    if let Err(error) = thread.spawn(driver.run(membership.registrations(), lines_at)).await
         && let Ok(panic) = error.try_into_panic()
     {
         std::panic::resume_unwind(panic);

@@ -25,6 +25,7 @@ pub enum Room {
     Drills,
     Encryption,
     Oversight,
+    Lines,
     Calling,
     Emergency,
     Alone,

@@ -70,14 +70,16 @@ export const pause = (ms) => new Promise((resume) => setTimeout(resume, ms));
  * @param {keyof Calls} name
  * @param {object} request
  * @param {AbortSignal} signal
+ * @param {RequestInit} [more]
  */
-export async function post(at, name, request, signal) {
+export async function post(at, name, request, signal, more = {}) {
   const token = session.value?.token;
   const response = await fetch(`${at.origin}/tandem.api.v1.${name.replace(".", "/")}`, {
     method: "POST",
     headers: { "content-type": "application/json", ...(token ? { authorization: `Bearer ${token}` } : {}) },
     body: JSON.stringify(request),
     credentials: "omit",
+    ...more,
     signal,
   });
   if (response.ok) return response;

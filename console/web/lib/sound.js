@@ -1,4 +1,4 @@
-// Sounds for what nobody may miss. A browser allows them only after a click or a key.
+// Sounds for what nobody may miss. A browser allows them only after a click or a key, or while the microphone is open.
 
 import { useEffect } from "preact/hooks";
 
@@ -8,12 +8,12 @@ const NOTE_S = 0.18;
 /** @type {AudioContext | undefined} */
 let context;
 
-function allow() {
+export function allowSounds() {
   context ??= new AudioContext();
   context.resume();
 }
 
-for (const kind of ["click", "keydown"]) addEventListener(kind, allow, { once: true, capture: true });
+for (const kind of ["click", "keydown"]) addEventListener(kind, allowSounds, { once: true, capture: true });
 
 export function chime() {
   if (!context) return;

@@ -7,6 +7,7 @@ import { center } from "../lib/center.js";
 import { action } from "../lib/controls.js";
 import { command, count, duration, reasonWords, word } from "../lib/format.js";
 import { queueName } from "../lib/names.js";
+import { isPoor, qualityWords } from "../lib/quality.js";
 import { useCall } from "../lib/reading.js";
 import { address, tenant } from "../lib/route.js";
 import { may } from "../lib/session.js";
@@ -15,7 +16,8 @@ import { chosenQueues, chosenTeam, narrowing } from "../lib/teams.js";
 import { badge, card, empty, html, loaded, page } from "../lib/ui.js";
 import { t } from "../texts.js";
 import { EmergencyCalls, keyFigures, shortcuts } from "./center.js";
-import { superviseButtons } from "./contacts/supervise.js";
+import { ownPhone, superviseButtons } from "./contacts/supervise.js";
+import { PhoneOffer } from "./phone/offer.js";
 
 /** @import { BoardReply, Tile } from "../../api" */
 
@@ -53,6 +55,7 @@ export function Tiles({ tiles, isWall }) {
           ${atLevel(duration(tile.in_state_ms), tile.level)}
         </p>
         <p class="row nowrap">${stateOf(tile)}<span class="grow muted">${queueName(tile.queue)}</span>${tile.then && html`<span class="muted" title=${t.agents.afterwards}>→ ${word(tile.then)}</span>`}</p>
+        ${tile.line && !isWall && html`<p class="hint" title=${t.phone.lines}>${isPoor(tile.line) ? badge(qualityWords(tile.line), "warn") : qualityWords(tile.line)}</p>`}
         ${!isWall && may("Agents.Release") && html`<p class="row doing">${actionsOf(tile)}</p>`}
       </li>`;
   };
@@ -79,7 +82,11 @@ export function BoardPage() {
       ${atWork > board.tiles.length && html`<p class="hint">${t.board.someOf(count(board.tiles.length), count(atWork))}</p>`}`;
   });
   return page(
-    { title: t.board.title, command: command("agent list", { team: chosenTeam() }), actions: shortcuts() },
+    {
+      title: t.board.title,
+      command: command("agent list", { team: chosenTeam() }),
+      actions: html`${may("Conversations.Supervise") && html`<${PhoneOffer} agent=${ownPhone()} />`}${shortcuts()}`,
+    },
     html`<${EmergencyCalls} />${shown && keyFigures(shown)}${tiles}`,
   );
 }

@@ -15,7 +15,7 @@ use tandem_cluster::{
     ids::LegId,
     view::{Goal, LegView},
 };
-use tandem_routing::name::Name;
+use tandem_routing::{command::DeclineCause, name::Name};
 use tandem_sip::{
     message::{ParseError, Uri},
     prng::Prng,
@@ -23,8 +23,12 @@ use tandem_sip::{
 };
 
 use crate::{
+    browsers::WidgetCalls,
     core::{Core, TicketUse},
-    io::{Input, Load, MediaReply, NoOutcome, Note, Now, Output, Side, Ticket},
+    io::{
+        BrowserRefusal, Input, LineNews, Load, MediaReply, NoOutcome, Note, Now, Output, Side,
+        Ticket,
+    },
     leg::{
         Kind, Leg, Ownership, TakeoverStep, TimerKind, facts::Fact, home::StrayRequest, record,
         ring::is_same_phone,
@@ -44,6 +48,7 @@ pub struct CallControl {
     calls: BTreeMap<TrunkId, usize>,
     /// The legs of [`Kind::FromPhone`], each with the legs whose requests were put behind it.
     pub(crate) second_calls: BTreeMap<LegId, BTreeSet<LegId>>,
+    pub(crate) widget_calls: WidgetCalls,
     pub(crate) registrar: Registrar,
     pub(crate) invites: Rate,
     pub(crate) registers: Rate,
@@ -70,6 +75,7 @@ impl CallControl {
             legs: BTreeMap::new(),
             calls: BTreeMap::new(),
             second_calls: BTreeMap::new(),
+            widget_calls: WidgetCalls::default(),
             registrar,
         }
     }
@@ -88,6 +94,7 @@ impl CallControl {
                 }
             });
         }
+        self.core.report_lines(now);
         self.core.send_away_unanswered(now);
         self.core.tend_trunks(now);
         self.drain_sip(now);
@@ -222,6 +229,16 @@ impl CallControl {
                 }
             }
             Input::TestTrunk { id, test } => self.core.test_trunk(now, id, test),
+            Input::Browser { id, request } => self.browser_asks(now, id, *request),
+            Input::Lines(news) => self.core.lines.take(news),
+            Input::RelayEnded { relay } => {
+                if relay == self.core.settings.relay.id {
+                    self.core.lines.take(LineNews::All(Vec::new()));
+                }
+                for leg in self.legs_at(&relay) {
+                    self.with_leg(leg, |core, leg| core.line_is_lost(now, leg));
+                }
+            }
             Input::Timeout => self.time_passed(now),
         }
     }
@@ -315,7 +332,7 @@ impl CallControl {
     // --- legs ---------------------------------------------------------------------------------------
 
     pub(crate) fn insert(&mut self, leg: Leg) {
-        if let Some(dialog) = &leg.sip.dialog {
+        if let Some(dialog) = leg.dialog() {
             self.core.dialogs.insert(dialog.id().clone(), leg.id);
         }
         if let Some(pending) = leg.stage.pending() {
@@ -390,7 +407,7 @@ impl CallControl {
         } else if leg.has_session() {
             self.core.former.left(id, leg.media.relay.clone(), leg.epoch);
         }
-        if let Some(dialog) = &leg.sip.dialog {
+        if let Some(dialog) = leg.dialog() {
             self.core.departed.add(dialog.id().clone());
         }
         self.core.note(Note::LegDropped { leg: id });
@@ -399,6 +416,10 @@ impl CallControl {
     fn forget(&mut self, id: LegId) -> Option<Box<Leg>> {
         let mut leg = self.legs.remove(&id)?;
         self.core.release(&mut leg);
+        self.core.tell_asker(&mut leg, Err(BrowserRefusal::NotHere));
+        if let Some(line) = leg.line() {
+            self.widget_calls.remove(line.holder());
+        }
         self.ask_after(id);
         if let Kind::Caller(Some(trunk)) = leg.kind
             && let Some(calls) = self.calls.get_mut(&trunk)
@@ -493,7 +514,9 @@ impl CallControl {
             }
             _ => {
                 let mut leg = self.core.adopted_leg(now, view);
-                leg.sip.late_offer_until = late_offer_until;
+                if let Some(sip) = leg.signalling.as_sip_mut() {
+                    sip.late_offer_until = late_offer_until;
+                }
                 self.core.note_if_consulted(now, &mut leg);
                 self.insert(leg);
                 self.with_leg(id, |core, leg| core.adopt(now, leg));
@@ -520,6 +543,7 @@ impl CallControl {
             Some(TicketUse::EmergencyReport(call)) => {
                 self.core.emergency_reported(now, call, result)
             }
+            Some(TicketUse::Line(line)) => self.core.lines.reported(line, &result),
             Some(TicketUse::LegIds) => self.core.leg_ids(&result),
             Some(TicketUse::Register(number)) => {
                 self.registrar.replicated(&mut self.core, now, number, result);
@@ -549,8 +573,8 @@ impl CallControl {
 
     /// Requests to peers of this connection look for another one from here on.
     fn connection_closed(&mut self, now: Now, connection: ConnectionId) {
-        for leg in self.legs.values_mut().filter(|leg| leg.sip.connection == Some(connection)) {
-            leg.sip.connection = None;
+        for sip in self.legs.values_mut().filter_map(|leg| leg.signalling.as_sip_mut()) {
+            sip.connection.take_if(|own| *own == connection);
         }
         self.core.speakers.connection_closed(connection);
         self.core.sip.handle_connection_closed(now.instant, connection);
@@ -579,10 +603,20 @@ impl Core {
             // A leg that is ending changes nothing any more.
             TimerKind::Reinvite | TimerKind::Session | TimerKind::PeerProbe if !standing => {}
             TimerKind::Ok => self.ok_again(now, leg),
+            TimerKind::Ring if leg.is_in_browser() => {
+                self.give_up_browser(leg, DeclineCause::NotAnswered)
+            }
+            TimerKind::Unheard if leg.is_in_browser() => {
+                self.give_up_browser(leg, DeclineCause::DeviceFailed)
+            }
+            TimerKind::PeerProbe if leg.is_in_browser() => self.browser_is_silent(now, leg),
             TimerKind::Ring => self.rang_long_enough(now, leg),
             TimerKind::Unheard => self.give_up_unheard(now, leg),
             TimerKind::Fact => self.tell_next(leg),
-            TimerKind::Media => self.sync_media(leg),
+            TimerKind::Media => {
+                self.retry_line(now, leg);
+                self.sync_media(leg);
+            }
             TimerKind::Reinvite => self.reinvite_due(now, leg),
             TimerKind::Session => self.session_due(now, leg),
             TimerKind::TooLong => self.end_long_call(now, leg),
@@ -607,6 +641,7 @@ impl Core {
             }
             TimerKind::LastPart => self.stop_awaiting_last_part(leg),
             TimerKind::Digit => self.typing_is_over(leg),
+            TimerKind::Browser => self.browser_is_due(now, leg),
         }
     }
 
@@ -641,7 +676,7 @@ impl Core {
         }
         let control = leg.view.as_ref().map(|view| view.leg.control);
         // This cannot wait for other facts, because they may bring no further view.
-        if matches!(control, Some(Control::Silent { .. })) && !leg.sip.is_reported_silent {
+        if matches!(control, Some(Control::Silent { .. })) && !leg.is_reported_silent {
             self.tell(leg, Fact::Confirmed);
         } else if leg.unheard().next().is_none() && !record::is_current(leg) {
             self.tell(leg, Fact::Report);

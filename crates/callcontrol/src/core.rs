@@ -9,6 +9,7 @@ use std::{
 };
 
 use tandem_cluster::{
+    calls::line::LineName,
     ids::{AgentId, LegId},
     node::Duty,
 };
@@ -31,6 +32,7 @@ use crate::{
         phone_calls::WrongPins, successor::Leaving,
     },
     limits::DEPARTED_MAX,
+    lines::Lines,
     phone_checks::PhoneChecks,
     removals::Removals,
     settings::Settings,
@@ -74,6 +76,7 @@ pub(crate) struct Core {
     pub(crate) last_looked_up: LegId,
     pub(crate) awaiting_leg: AwaitingLeg,
     pub(crate) phone_checks: PhoneChecks,
+    pub(crate) lines: Lines,
     pub(crate) speakers: Speakers,
     pub(crate) former: Former,
     pub(crate) turns: Turns,
@@ -128,6 +131,8 @@ pub(crate) enum TicketUse {
     ReturnCall(ReturnCall),
     /// The report of the emergency call with this id.
     EmergencyReport(u64),
+    /// The report that this line has connected or closed.
+    Line(LineName),
     /// Nobody waits for the answer.
     Nothing,
 }
@@ -172,6 +177,7 @@ impl Core {
             last_looked_up: LegId::default(),
             awaiting_leg: AwaitingLeg::default(),
             phone_checks: PhoneChecks::default(),
+            lines: Lines::default(),
             speakers: Speakers::default(),
             former: Former::default(),
             turns: Turns::default(),
@@ -237,7 +243,7 @@ impl Core {
         for kind in TimerKind::ALL {
             self.clear_timer(leg.id, kind);
         }
-        if let Some(dialog) = &leg.sip.dialog {
+        if let Some(dialog) = leg.dialog() {
             self.dialogs.remove(dialog.id());
         }
         self.owners.remove(&leg.owner);

@@ -78,7 +78,7 @@ impl CallControl {
             Event::Ack { request, source } => {
                 if let Some(leg) = self.core.leg_of_request(&request) {
                     self.with_leg(leg, |core, leg| {
-                        if !leg.sip.is_in_clear(&source) {
+                        if !leg.sip().is_in_clear(&source) {
                             core.acknowledged(now, leg, &request);
                         }
                     });
@@ -169,7 +169,8 @@ impl CallControl {
             return None;
         }
         let leg = self.legs.get(&leg_named_in(request.call_id.text().as_bytes())?)?;
-        (matches!(leg.stage, Stage::Inviting(_)) && !leg.sip.is_in_clear(source)).then_some(leg.id)
+        (matches!(leg.stage, Stage::Inviting(_)) && !leg.sip().is_in_clear(source))
+            .then_some(leg.id)
     }
 
     /// A response to a request of ours, or its timeout (`None`).
@@ -226,11 +227,11 @@ impl Core {
         client_tx: ClientTx,
         response: Option<&Response>,
     ) {
-        leg.sip.connection_state =
+        leg.sip_mut().connection_state =
             if response.is_some() { ConnectionState::Open } else { ConnectionState::Closed };
         if let Some(status) = response.map(|response| response.status) {
-            if leg.sip.standing == Standing::Unanswered {
-                leg.sip.standing = Standing::NotAccepted;
+            if leg.sip().standing == Standing::Unanswered {
+                leg.sip_mut().standing = Standing::NotAccepted;
             }
             if is_peers_own(status) {
                 self.phone_is_heard(leg);
@@ -266,21 +267,22 @@ impl Core {
         {
             return self.other_phone_responds(now, leg, other, response);
         }
-        if leg.sip.invited == Some(client_tx) {
+        if leg.sip().invited == Some(client_tx) {
             // A copy of the 2xx that was acknowledged, or another phone of a fork.
             if let Some(response) = response.filter(|response| response.status.is_success()) {
                 self.phone_answers(now, leg, response);
             }
             return;
         }
-        if leg.sip.probe.as_ref().is_some_and(|probe| probe.client_tx == client_tx) {
+        if leg.sip().probe.as_ref().is_some_and(|probe| probe.client_tx == client_tx) {
             let status = response.map(|response| response.status);
             if status.is_none_or(StatusCode::is_final) {
                 self.probe_answered(now, leg, status);
             }
             return;
         }
-        let ours = leg.sip.reinvite.as_ref().map(|reinvite| reinvite.client_tx) == Some(client_tx);
+        let ours =
+            leg.sip().reinvite.as_ref().map(|reinvite| reinvite.client_tx) == Some(client_tx);
         match response {
             // Also a copy of a 2xx that was acknowledged.
             Some(response) if ours || response.cseq.method == Method::Invite => {

@@ -76,6 +76,7 @@ impl CallControl {
         self.core.judge_lease(now);
         if grant.is_some() && side == Side::Cluster {
             self.confirm_emergency_legs();
+            self.core.lines.report_all_again();
         }
     }
 }
@@ -89,6 +90,7 @@ impl Core {
             self.look_up_next_unowned();
             self.look_up_next_undecided();
             self.look_for_failed_phones(now);
+            self.lines.retry_failed();
         }
     }
 

@@ -10,9 +10,11 @@
 //! session_timer, ending, takeover), per part (media, stream, facts, record), and for what phones ask (asks, keys,
 //! refer, phone_calls). `turns` paces takeovers,
 //! `removals` ends relay sessions, `former` remembers legs that are gone, `unowned` ends calls without an
-//! owner, `registrar` registers phones, `trunks` looks after the configured trunks, `dialling` reads what agents dial, and
+//! owner, `registrar` registers phones, `lines` does so for browsers, `browsers` takes their requests,
+//! `trunks` looks after the configured trunks, `dialling` reads what agents dial, and
 //! `emergency` makes the calls that need no log.
 
+mod browsers;
 mod control;
 mod core;
 mod derive;
@@ -25,6 +27,7 @@ mod incarnation;
 pub mod io;
 mod leg;
 pub mod limits;
+mod lines;
 mod phone_checks;
 mod rates;
 mod registrar;

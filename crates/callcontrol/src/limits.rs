@@ -149,6 +149,18 @@ pub const PEER_SILENT_AFTER: Duration = Duration::from_secs(30);
 ///
 /// Four copies have been sent by then, the last a second earlier.
 pub const PHONE_REACTS_WITHIN: Duration = Duration::from_millis(4_500);
+/// Time for a browser in a call to be heard again, after its line has closed or its audio has stopped.
+/// At the limit: its leg ends, and an agent's caller returns to their place.
+pub const BROWSER_RETURNS_WITHIN: Duration = Duration::from_secs(10);
+/// The same for a browser that has no line during an emergency call.
+/// At the limit: the call ends.
+pub const EMERGENCY_BROWSER_RETURNS_WITHIN: Duration = Duration::from_secs(60);
+/// Lines of one leg that its owner remembers as lost.
+pub const LOST_LINES_KEPT: usize = 8;
+/// Reports of lines that one node has on their way to the log. Others wait for their turn.
+pub const LINE_REPORTS_AT_ONCE: usize = 64;
+/// The lifetime of a line's binding. Its relay says when it ends, so an idle line needs no entry in the log.
+pub const LINE_BINDING_LASTS: Duration = Duration::from_secs(10 * 365 * 24 * 3_600);
 /// Audio from where it should not come is told of when the peer is still not heard after so long: who has just left a call sends
 /// some packets more.
 pub const REFUSED_AUDIO_TOLD_AFTER: Duration = Duration::from_secs(2);

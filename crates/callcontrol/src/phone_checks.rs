@@ -118,12 +118,28 @@ impl Core {
     }
 
     fn check_phone(&mut self, now: Now, agent: AgentId, phone: &PhoneTarget) {
+        // The relay checks a line all the time.
+        if let Some(line) = phone.line() {
+            if self.lines.is_connected(&line) {
+                self.phone_is_back(now, agent);
+            }
+            return;
+        }
         let Some((client_tx, hop)) = self.send_options(now, phone) else { return };
         let asked = AskedPhone { agent, contact_uri: phone.contact_uri.clone(), hop };
         self.phone_checks.asked.insert(client_tx, asked);
         if let Some(checked) = self.phone_checks.phones.get_mut(&agent) {
             checked.state = Check::Asked(phone.source.clone());
         }
+    }
+
+    fn phone_is_back(&mut self, now: Now, agent: AgentId) {
+        if let Some(checked) = self.phone_checks.phones.get_mut(&agent) {
+            checked.state = Check::Over(now.instant);
+        }
+        // Should this get lost, the phone stays in the list and is checked again.
+        let (ticket, command) = (self.ticket(TicketUse::Nothing), Command::DeviceAlive { agent });
+        self.output(Output::Propose { ticket, command, within: FACT_WITHIN });
     }
 
     /// Asks a peer outside of any dialog whether it is there.
@@ -171,12 +187,8 @@ impl Core {
         // Many phones refuse OPTIONS, which shows that they are there. A proxy's 404 does not.
         if status.is_some_and(|status| is_peers_own(status) && Settled::by(status) != Settled::Gone)
         {
-            checked.state = Check::Over(now.instant);
             self.repeat_bye(now, agent, &contact_uri, &hop);
-            // Should this get lost, the phone stays in the list and is checked again.
-            let (ticket, command) =
-                (self.ticket(TicketUse::Nothing), Command::DeviceAlive { agent });
-            self.output(Output::Propose { ticket, command, within: FACT_WITHIN });
+            self.phone_is_back(now, agent);
         } else {
             checked.state = Check::Due(now.instant + PHONE_CHECK_AFTER);
         }

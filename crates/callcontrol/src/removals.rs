@@ -9,15 +9,19 @@ use std::{
 };
 
 use tandem_cluster::{
-    ids::{LegEpoch, LegId},
+    calls::line::Holder,
+    history::{HistoryCommand, quality::LineQuality},
+    ids::{ContactId, LegEpoch, LegId, TenantId},
     node::RelayRecord,
 };
 use tandem_routing::name::Name;
 
 use crate::{
     core::{Core, TicketUse},
+    emergency::is_local,
     io::{MediaOperation, MediaReply, MediaRequest, Now, Output, Ticket},
-    limits::{REMOVAL_AGAIN, REMOVAL_TRIES, REMOVALS_MAX},
+    leg::Leg,
+    limits::{FACT_WITHIN, REMOVAL_AGAIN, REMOVAL_TRIES, REMOVALS_MAX},
 };
 
 /// Removals that are not confirmed.
@@ -34,6 +38,8 @@ struct Removal {
     leg: LegId,
     epoch: LegEpoch,
     failures: u32,
+    /// Present for a session on a line, whose quality the log is told.
+    on_line: Option<(ContactId, TenantId, Holder)>,
 }
 
 impl Removals {
@@ -90,7 +96,25 @@ impl Removals {
 impl Core {
     /// Ends a session at a relay.
     pub(crate) fn remove_session(&mut self, relay: RelayRecord, leg: LegId, epoch: LegEpoch) {
-        self.try_removal(Removal { relay, leg, epoch, failures: 0 });
+        self.try_removal(Removal { relay, leg, epoch, failures: 0, on_line: None });
+    }
+
+    /// Ends a leg's session on a line, at once or at a later time, and reports how well the line has carried it.
+    pub(crate) fn remove_session_on_line(
+        &mut self,
+        relay: RelayRecord,
+        leg: &Leg,
+        at: Option<Instant>,
+    ) {
+        let logged = leg.view.as_ref().filter(|view| !is_local(&view.leg.id));
+        let on_line = logged
+            .zip(leg.line())
+            .map(|(view, line)| (view.leg.contact, view.leg.tenant, line.holder()));
+        let removal = Removal { relay, leg: leg.id, epoch: leg.epoch, failures: 0, on_line };
+        match at {
+            Some(at) => self.remove_later(removal, at),
+            None => self.try_removal(removal),
+        }
     }
 
     /// Removes a relay's session at a later time.
@@ -101,11 +125,15 @@ impl Core {
         epoch: LegEpoch,
         at: Instant,
     ) {
+        self.remove_later(Removal { relay, leg, epoch, failures: 0, on_line: None }, at);
+    }
+
+    fn remove_later(&mut self, removal: Removal, at: Instant) {
         if self.removals.len() >= REMOVALS_MAX {
-            return self.remove_session(relay, leg, epoch);
+            return self.try_removal(removal);
         }
         let ticket = self.ticket(TicketUse::Nothing);
-        self.removals.add(ticket, Removal { relay, leg, epoch, failures: 0 });
+        self.removals.add(ticket, removal);
         self.removals.again.insert((at, ticket));
     }
 
@@ -137,6 +165,26 @@ impl Core {
                 let wait = REMOVAL_AGAIN * 2_u32.saturating_pow(removal.failures);
                 removal.failures += 1;
                 self.removals.again.insert((now.instant + wait, ticket));
+            }
+            MediaReply::Measured(quality) => {
+                if let Some(Removal { relay, on_line: Some((contact, tenant, holder)), .. }) =
+                    self.removals.take(ticket)
+                    && quality.received > 0
+                {
+                    let report = LineQuality {
+                        contact,
+                        tenant,
+                        agent: holder.agent(),
+                        relay: relay.id,
+                        quality: *quality,
+                    };
+                    // No call depends on it, so it is proposed once.
+                    let (ticket, command) = (
+                        self.ticket(TicketUse::Nothing),
+                        HistoryCommand::ReportQuality(report).into(),
+                    );
+                    self.output(Output::Propose { ticket, command, within: FACT_WITHIN });
+                }
             }
             // Gone, or a higher epoch's: not ours to end.
             _ => {

@@ -33,6 +33,10 @@ impl<K: Copy + Ord> Timers<K> {
         }
     }
 
+    pub(crate) fn is_set(&self, key: K) -> bool {
+        self.at.contains_key(&key)
+    }
+
     /// Takes a key whose deadline has passed.
     pub(crate) fn pop(&mut self, now: Instant) -> Option<K> {
         let (at, key) = self.due.first().copied()?;

@@ -90,6 +90,8 @@ pub(crate) struct Index {
     pub(crate) legs_by_owner: BTreeMap<Owner, BTreeSet<(Urgency, LegId)>>,
     legs_by_contact: BTreeSet<(ContactId, LegId)>,
     pub(crate) leg_by_offer: BTreeMap<OfferNumber, LegId>,
+    /// The legs for which an agent's browser was rung.
+    pub(crate) legs_in_browsers: BTreeSet<(AgentId, LegId)>,
     /// Bindings that only their edge can reach. No empty sets are kept.
     pub(crate) connections: BTreeMap<Owner, BTreeSet<(PhoneId, String)>>,
     pub(crate) expiries: BTreeSet<(ClusterTime, Expiry)>,
@@ -182,6 +184,7 @@ impl Indexing<Leg> for Indexed {
             by_owner.into_iter().map(|(owner, legs)| (owner, legs.into_iter().collect())).collect();
         index.legs_by_contact = legs.iter().map(|leg| (leg.contact, leg.id)).collect();
         index.leg_by_offer = legs.iter().filter_map(offer).collect();
+        index.legs_in_browsers = legs.iter().filter_map(in_browser).collect();
         index.expiries.extend(legs.iter().filter_map(deserted));
     }
 }
@@ -204,6 +207,7 @@ impl Index {
     }
 
     pub(crate) fn add_leg(&mut self, leg: &Leg) {
+        self.legs_in_browsers.extend(in_browser(leg));
         self.legs_by_owner.entry(leg.owner).or_default().insert((Urgency::of(leg), leg.id));
         self.legs_by_contact.insert((leg.contact, leg.id));
         if let LegRole::Agent { offer, .. } = leg.role {
@@ -213,6 +217,9 @@ impl Index {
     }
 
     pub(crate) fn remove_leg(&mut self, leg: &Leg) {
+        if let Some(key) = in_browser(leg) {
+            self.legs_in_browsers.remove(&key);
+        }
         remove_from(&mut self.legs_by_owner, &leg.owner, &(Urgency::of(leg), leg.id));
         self.legs_by_contact.remove(&(leg.contact, leg.id));
         if let LegRole::Agent { offer, .. } = leg.role {
@@ -482,6 +489,10 @@ impl Index {
 
 fn bytes_of(message: &StoredMessage) -> usize {
     (message.length.0 * AUDIO_BYTES_PER_S / 1_000) as usize
+}
+
+fn in_browser(leg: &Leg) -> Option<(AgentId, LegId)> {
+    Some((leg.invitation.as_ref()?.target.line()?.holder.agent()?, leg.id))
 }
 
 fn deserted(leg: &Leg) -> Option<(ClusterTime, Expiry)> {

@@ -48,6 +48,7 @@ use crate::{
     drills::{Drill, DrillSchedule, EncryptedTestCalls, StepReport, TestCalls},
     feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls, teams::TeamInterval},
+    history::quality::LatestQuality,
     history::{
         EndedContact,
         clock::FormerClock,
@@ -250,6 +251,7 @@ machine_tables! {
             saved_reports: SavedReport { alone: Read, erasure: NoCaller, index: Plain, call: None },
             mail_server: MailServer { alone: Read, erasure: NoCaller, index: Plain, call: None },
             former_cluster: FormerCluster { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            latest_qualities: LatestQuality { alone: Read, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -10,10 +10,10 @@ use tandem_routing::{
     versions::{
         ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE,
         EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE,
-        HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LOOPS_SINCE, MESSAGES_SINCE,
-        NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE, REACH_SINCE,
-        RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE,
-        SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE,
+        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE,
+        REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE,
+        STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -188,6 +188,7 @@ impl Command {
                 | HistoryCommand::EraseCaller { .. }
                 | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
                 HistoryCommand::ReportRefused(_) => REFUSALS_SINCE,
+                HistoryCommand::ReportQuality(_) => LINES_SINCE,
                 HistoryCommand::GiveOutcome { .. } | HistoryCommand::TellErased { .. } => {
                     INTEGRATIONS_SINCE
                 }
@@ -229,10 +230,12 @@ impl Command {
                         | RegisterCommand::Remove { .. },
                     ..
                 } => NUMBER_PLANS_SINCE,
+                OutgoingCommand::Running(RunningCommand::Report(report)) => {
+                    let phone = report.call.origin.return_to.as_ref();
+                    RUNNING_EMERGENCIES_SINCE.max(phone.map_or(1, |phone| phone.transport.since()))
+                }
                 OutgoingCommand::Running(
-                    RunningCommand::Report(_)
-                    | RunningCommand::Take { .. }
-                    | RunningCommand::GiveUp { .. },
+                    RunningCommand::Take { .. } | RunningCommand::GiveUp { .. },
                 ) => RUNNING_EMERGENCIES_SINCE,
                 OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Promise { .. }
@@ -327,6 +330,7 @@ impl Transport {
         match self {
             Self::Udp | Self::Tcp => 1,
             Self::Tls => ENCRYPTION_SINCE,
+            Self::Line => LINES_SINCE,
         }
     }
 }
@@ -335,7 +339,9 @@ impl DialogRecord {
     fn since(&self) -> u16 {
         match self.protection {
             Protection::Plain | Protection::SecuredHops => self.transport.since(),
-            Protection::Srtp | Protection::OpportunisticSrtp => ENCRYPTION_SINCE,
+            Protection::Srtp | Protection::OpportunisticSrtp => {
+                ENCRYPTION_SINCE.max(self.transport.since())
+            }
         }
     }
 }

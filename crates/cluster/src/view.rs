@@ -16,6 +16,7 @@ use crate::{
             Codec, Control, EndCause, EndingFrom, Endpoint, Invitation, Leg, LegPhase, LegRole,
             MediaRecord, Transport,
         },
+        line::Line,
         reach::Home,
     },
     ids::{LegId, NodeId, OfferNumber},
@@ -60,6 +61,8 @@ pub struct LegView {
     pub may_be_kept_alone: bool,
     /// True when its contact has been offered from a line.
     pub was_offered: bool,
+    /// The lines to which a new owner can move a leg in a browser. The first owner has them from the browser.
+    pub spare_lines: Vec<Line>,
 }
 
 /// What the owner of a leg should make true.
@@ -158,6 +161,7 @@ impl Machine {
             length_max: self.length_left(leg),
             contested: self.contested(leg),
             may_be_kept_alone: self.may_be_kept_alone(leg),
+            spare_lines: if leg.epoch.0 == 1 { Vec::new() } else { self.spare_lines(leg.dialog()) },
         })
     }
 
@@ -167,11 +171,16 @@ impl Machine {
             return Vec::new();
         };
         let first = &invitation.target;
+        // A browser rings alone. Its agent has chosen it for this shift.
+        if first.transport == Transport::Line {
+            return Vec::new();
+        }
         let mut sources = BTreeSet::from([(first.transport, &first.source)]);
         let bindings = self.bindings_of(agent).into_iter().map(|binding| &binding.target);
         let reached = bindings.filter(|phone| {
             let can_reach = phone.transport == Transport::Udp || phone.edge == leg.owner;
             can_reach
+                && phone.transport != Transport::Line
                 && phone.contact_uri != first.contact_uri
                 && sources.insert((phone.transport, &phone.source))
         });

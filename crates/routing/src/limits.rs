@@ -23,6 +23,9 @@ pub const TEAM_DEPTH_MAX: usize = 16;
 pub const SUPERVISED_TEAMS_MAX: usize = 100;
 /// Characters of the address that a flow asks.
 pub const URL_LEN_MAX: usize = 500;
+/// The sites that may show one widget, or the desks of one tenant.
+/// At the limit: the setting is refused.
+pub const ORIGINS_MAX: usize = 16;
 
 /// Sites.
 /// At the limit: refused, also a node at a new site.

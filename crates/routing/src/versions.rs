@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 25 } else { 24 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 26 } else { 25 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -156,3 +156,5 @@ pub const BREAK_REASONS_SINCE: u16 = 24;
 pub const SUPERVISED_TEAMS_SINCE: u16 = 24;
 /// A restored cluster knows which cluster it was before.
 pub const FORMER_CLUSTER_SINCE: u16 = 24;
+/// A browser is an agent's phone, or a widget's caller. The quality of its line is kept.
+pub const LINES_SINCE: u16 = 25;

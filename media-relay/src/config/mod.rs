@@ -52,6 +52,12 @@ pub struct RelayConfig {
     /// Ports for RTP and RTCP, `"first-last"`, first even; each session takes a pair.
     #[serde(default = "defaults::media_ports")]
     pub media_ports: String,
+    /// The UDP port at `media_address` for the lines of all browsers. Without it, none is opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line_udp_port: Option<u16>,
+    /// The TCP port for browsers whose network passes no UDP. Without it, none is opened.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line_tcp_port: Option<u16>,
     /// Where nodes call (gRPC over TCP, mutual TLS).
     pub control: SocketAddr,
     /// Where other relays link (QUIC over UDP, mutual TLS).
@@ -146,6 +152,8 @@ impl RelayConfig {
         "media_address",
         "public_media_address",
         "media_ports",
+        "line_udp_port",
+        "line_tcp_port",
         "control",
         "link",
         "data_dir",
@@ -193,6 +201,10 @@ impl RelayConfig {
             );
             return invalid("sessions_max", problem, "widen media_ports or lower sessions_max");
         }
+        if let Some(port) = self.line_udp_port.filter(|port| ports.has_pair_at(port & !1)) {
+            let problem = format!("{port} is one of media_ports");
+            return invalid("line_udp_port", problem, "use a port outside of that range");
+        }
         if !(1..=LINK_FLOWS_CONFIGURABLE_MAX).contains(&self.link_flows_max) {
             let problem = format!("{} flows", self.link_flows_max);
             return invalid("link_flows_max", problem, "use 1 to 10000");
@@ -214,6 +226,16 @@ impl RelayConfig {
             return invalid("fill_silence_after_ms", problem, "use 1000 ms to one day");
         }
         Ok(())
+    }
+
+    /// The open files that it needs beside those for browsers.
+    pub(crate) fn files_for_sessions(&self) -> u64 {
+        u64::from(self.sessions_max) * 2 + crate::limits::FILES_RESERVED
+    }
+
+    /// True when browsers can open lines at this relay.
+    pub fn has_lines(&self) -> bool {
+        self.line_udp_port.or(self.line_tcp_port).is_some()
     }
 
     /// The relay's name, checked.

@@ -125,7 +125,8 @@ pub fn session(own: &RelayId, session: Session) -> Result<WantedSession, String>
             numbered: session.recorded_numbered,
         },
     };
-    Ok(WantedSession { description, local_port, peer_links })
+    let line = Some(session.line).filter(|name| !name.is_empty());
+    Ok(WantedSession { description, local_port, peer_links, line })
 }
 
 /// A leg's id.

@@ -5,13 +5,14 @@
 
 use std::{
     collections::{BTreeSet, HashMap, VecDeque},
+    net::SocketAddr,
     pin::Pin,
     sync::{Arc, OnceLock},
     task::{Context, Poll},
 };
 
 use parking_lot::Mutex;
-use tandem_proto::relay::v1::{Leaving, Opened, RelayEvent, relay_event};
+use tandem_proto::relay::v1::{Leaving, LineChanged, Opened, RelayEvent, relay_event};
 use tandem_rtp::{
     ids::{LegEpoch, LegId, NodeId},
     session::{Owner, SessionEvent},
@@ -21,7 +22,10 @@ use tokio_stream::Stream;
 use tonic::Status;
 
 use super::convert;
-use crate::limits::{EVENTS_QUEUED_MAX, LISTENERS_MAX};
+use crate::{
+    limits::{EVENTS_QUEUED_MAX, LISTENERS_MAX},
+    link::endpoint_proto,
+};
 
 /// All listeners.
 #[derive(Default)]
@@ -88,11 +92,14 @@ impl EventHub {
 
     /// Tells the owner of a leg what happened, if it listens.
     pub fn publish(&self, owner: NodeId, leg: LegId, epoch: LegEpoch, event: &SessionEvent) {
+        self.tell(owner, convert::event(leg, epoch.0, event));
+    }
+
+    /// Tells a node something, if it listens.
+    pub fn tell(&self, node: NodeId, event: RelayEvent) {
         let mut listeners = self.listeners.lock();
-        if let Some(listener) = listeners.get(&owner)
-            && !listener.takes(owner, convert::event(leg, epoch.0, event))
-        {
-            listeners.remove(&owner);
+        if listeners.get(&node).is_some_and(|listener| !listener.takes(node, event)) {
+            listeners.remove(&node);
         }
     }
 
@@ -128,16 +135,35 @@ impl Sender {
     }
 }
 
+/// A line has connected from `source`, or has closed.
+pub fn line_changed(line: &str, source: Option<SocketAddr>) -> RelayEvent {
+    let changed = LineChanged { line: line.to_owned(), source: source.map(endpoint_proto) };
+    RelayEvent { leg: None, leg_epoch: 0, event: Some(relay_event::Event::LineChanged(changed)) }
+}
+
+/// The line of a leg's session has closed.
+pub fn line_gone(leg: LegId, epoch: LegEpoch, line: &str) -> RelayEvent {
+    let event =
+        Some(relay_event::Event::LineGone(LineChanged { line: line.to_owned(), source: None }));
+    RelayEvent { leg: Some(convert::leg_to(leg)), leg_epoch: epoch.0, event }
+}
+
 fn leaving() -> RelayEvent {
     let event = Some(relay_event::Event::Leaving(Leaving {}));
     RelayEvent { leg: None, leg_epoch: 0, event }
 }
 
 impl Listener {
-    /// The stream, beginning with the states of the node's sessions.
-    pub fn open(self, states: Vec<(LegId, u64, SessionEvent)>, incarnation: String) -> EventStream {
+    /// The stream, beginning with the states of the node's sessions and lines.
+    pub fn open(
+        self,
+        states: Vec<(LegId, u64, SessionEvent)>,
+        lines: Vec<RelayEvent>,
+        incarnation: String,
+    ) -> EventStream {
         let mut opening: VecDeque<_> =
             states.iter().map(|(leg, epoch, event)| convert::event(*leg, *epoch, event)).collect();
+        opening.extend(lines);
         let opened = relay_event::Event::Opened(Opened { incarnation });
         opening.push_back(RelayEvent { leg: None, leg_epoch: 0, event: Some(opened) });
         EventStream { opening, live: self, told_end: ToldEnd::No }
@@ -215,7 +241,7 @@ mod tests {
         hub.publish(NODE, leg(), LegEpoch(1), &stopped(2));
         hub.publish(NodeId(4), leg(), LegEpoch(1), &stopped(3));
         let states = vec![(leg(), 1, stopped(1))];
-        let mut stream = Box::pin(listener.open(states, "run".to_owned()));
+        let mut stream = Box::pin(listener.open(states, Vec::new(), "run".to_owned()));
         let mut seen = Vec::new();
         for _ in 0..3 {
             seen.push(stream.next().await.expect("open").expect("an event").event.expect("filled"));
@@ -234,11 +260,11 @@ mod tests {
     #[tokio::test]
     async fn leaving_is_said_to_everybody() {
         let hub = EventHub::default();
-        let early = hub.listen(OWNER).expect("room").open(Vec::new(), String::new());
+        let early = hub.listen(OWNER).expect("room").open(Vec::new(), Vec::new(), String::new());
         hub.leave();
         hub.leave();
         let late = hub.listen(Owner { node: NodeId(4), process: 1 }).expect("room");
-        let late = late.open(Vec::new(), String::new());
+        let late = late.open(Vec::new(), Vec::new(), String::new());
         drop(hub);
         for stream in [early, late] {
             let said: Vec<_> = stream.map(|event| event.expect("an event").event).collect().await;
@@ -251,7 +277,7 @@ mod tests {
     #[tokio::test]
     async fn slow_listener_is_cut_off() {
         let hub = EventHub::default();
-        let stream = hub.listen(OWNER).expect("room").open(Vec::new(), String::new());
+        let stream = hub.listen(OWNER).expect("room").open(Vec::new(), Vec::new(), String::new());
         for i in 0..=EVENTS_QUEUED_MAX as u64 {
             hub.publish(NODE, leg(), LegEpoch(1), &stopped(i));
         }
@@ -263,7 +289,7 @@ mod tests {
     #[tokio::test]
     async fn one_stream_per_node() {
         let hub = EventHub::default();
-        let first = hub.listen(OWNER).expect("room").open(Vec::new(), String::new());
+        let first = hub.listen(OWNER).expect("room").open(Vec::new(), Vec::new(), String::new());
         let mut kept = vec![hub.listen(OWNER).expect("room")];
         assert_eq!(all(first).await, (1, Some(Code::Aborted)));
         for node in 100..100 + LISTENERS_MAX as u64 - 1 {

@@ -16,12 +16,13 @@ use std::{
 };
 
 use tandem_proto::relay::v1::{
-    ChangeReply, ChangeRequest, CollectReply, CollectRequest, CrashReply, CrashRequest,
-    CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest, DiagnoseReply, DiagnoseRequest,
-    EventsRequest, PutOutcome, PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply,
-    PutSoundRequest, RelayEvent, RemoveResult, RemoveSessionsReply, RemoveSessionsRequest,
-    RetireReply, RetireRequest, Session, SessionStatisticsReply, SessionStatisticsRequest,
-    SetNeighboursReply, SetNeighboursRequest, WitnessReply, WitnessRequest, change_request::Change,
+    ChangeReply, ChangeRequest, CloseLineReply, CloseLineRequest, CollectReply, CollectRequest,
+    CrashReply, CrashRequest, CutLinksReply, CutLinksRequest, DescribeReply, DescribeRequest,
+    DiagnoseReply, DiagnoseRequest, EventsRequest, OpenLineReply, OpenLineRequest, PutOutcome,
+    PutResult, PutSessionsReply, PutSessionsRequest, PutSoundReply, PutSoundRequest, RelayEvent,
+    RemoveResult, RemoveSessionsReply, RemoveSessionsRequest, RetireReply, RetireRequest, Session,
+    SessionStatisticsReply, SessionStatisticsRequest, SetNeighboursReply, SetNeighboursRequest,
+    WitnessReply, WitnessRequest, change_request::Change,
 };
 use tandem_rpc::relay_server::Relay;
 use tandem_rtp::{ids::NodeId, session::Owner};
@@ -31,7 +32,7 @@ use tonic::{Request, Response, Status, Streaming, service::Interceptor};
 use crate::{
     limits::{CUT_MAX, LINKS_MAX, LOG_TOLD_BYTES_MAX, SESSIONS_PER_CALL_MAX},
     link::{LinkFull, endpoint_proto},
-    media::{MediaPlane, PutRefused, Removed},
+    media::{LineRefused, MediaPlane, PutRefused, Removed},
     relay::Vitals,
     sounds::{SoundPart, SoundRefused, SoundStore},
     witness::Witness,
@@ -219,6 +220,34 @@ impl Relay for Control {
         Ok(Response::new(CollectReply { incarnation, pieces, has_more }))
     }
 
+    async fn open_line(
+        &self,
+        request: Request<OpenLineRequest>,
+    ) -> Result<Response<OpenLineReply>, Status> {
+        let plane = Arc::clone(&self.plane);
+        let opened = on_thread(move || plane.open_line(request.get_ref())).await?;
+        let answer = opened.map_err(|refused| match refused {
+            LineRefused::NoPort => Status::failed_precondition(refused.to_string()),
+            LineRefused::Offer(_) | LineRefused::Name => {
+                Status::invalid_argument(refused.to_string())
+            }
+            LineRefused::Full => Status::resource_exhausted(refused.to_string()),
+            LineRefused::Retiring | LineRefused::NoRandom(_) => {
+                Status::unavailable(refused.to_string())
+            }
+        })?;
+        Ok(Response::new(OpenLineReply { answer }))
+    }
+
+    async fn close_line(
+        &self,
+        request: Request<CloseLineRequest>,
+    ) -> Result<Response<CloseLineReply>, Status> {
+        let plane = Arc::clone(&self.plane);
+        on_thread(move || plane.close_line(&request.get_ref().line)).await?;
+        Ok(Response::new(CloseLineReply {}))
+    }
+
     async fn session_statistics(
         &self,
         request: Request<SessionStatisticsRequest>,
@@ -245,8 +274,9 @@ impl Relay for Control {
             .listen(Owner { node, process })
             .map_err(Status::resource_exhausted)?;
         let plane = Arc::clone(&self.plane);
-        let opening = on_thread(move || plane.opening_events(node)).await?;
-        let stream = listener.open(opening, self.vitals.incarnation());
+        let (opening, lines) =
+            on_thread(move || (plane.opening_events(node), plane.connected_lines(node))).await?;
+        let stream = listener.open(opening, lines, self.vitals.incarnation());
         tracing::debug!(node = node.0, "a node follows what happens to its calls here");
         Ok(Response::new(Events { stream, vitals: Arc::clone(&self.vitals) }))
     }
@@ -399,5 +429,6 @@ fn outcome_of(refused: &PutRefused) -> PutOutcome {
         | PutRefused::Contradiction(_)
         | PutRefused::Invalid(_) => PutOutcome::Invalid,
         PutRefused::Retiring => PutOutcome::Retiring,
+        PutRefused::NoLine => PutOutcome::NoLine,
     }
 }

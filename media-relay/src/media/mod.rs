@@ -4,8 +4,9 @@
 //! with its sockets and a lock; a bridge on this relay is one hand-over from slot to slot on the
 //! same thread, a bridge to another relay goes into that link's queue. No packet is copied more
 //! than once, and none costs an allocation or a task. Making and ending sessions is
-//! `sessions.rs`. What does not live here: what becomes of a packet (`tandem-rtp`).
+//! `sessions.rs`, and the way to browsers is `lines/`. What does not live here: what becomes of a packet (`tandem-rtp`).
 
+mod lines;
 mod sessions;
 mod slot;
 mod worker;
@@ -13,7 +14,7 @@ mod worker;
 use std::{
     net::{IpAddr, SocketAddr},
     panic::{AssertUnwindSafe, catch_unwind},
-    sync::Arc,
+    sync::{Arc, OnceLock},
 };
 
 use parking_lot::{Mutex, RwLock};
@@ -34,6 +35,8 @@ use crate::{
     limits::RECORDED_BYTES_MAX, link::Links, ports::PortPool,
 };
 
+use lines::Lines;
+pub use lines::{LinePorts, LineRefused, LineThreads, LinesNotStarted};
 pub use sessions::{PutDone, PutRefused, Removed, WantedSession};
 use slot::{Scratch, Slot};
 use worker::WorkerHandle;
@@ -56,6 +59,8 @@ pub struct MediaPlane {
     table: RwLock<IdMap<LegId, Arc<Slot>>>,
     lifecycle: Mutex<Lifecycle>,
     workers: Vec<WorkerHandle>,
+    /// Present once the relay takes the lines of browsers.
+    lines: OnceLock<Arc<Lines>>,
     /// The pieces of recordings that wait for their keepers.
     pub captures: Captures,
     /// Differs between processes, so that no two sessions have the same take.
@@ -128,6 +133,7 @@ impl MediaPlane {
                 next_key: 0,
             }),
             workers: handles,
+            lines: OnceLock::new(),
             captures: Captures::default(),
             first_take: setup.incarnation,
         });
@@ -193,6 +199,14 @@ impl MediaPlane {
                 drop(table);
                 self.drop_broken(&slot);
             }
+        }
+    }
+
+    /// Works on a session. A bug in there ends that one session.
+    fn contain(&self, slot: &Arc<Slot>, scratch: &mut Scratch, work: impl FnOnce(&mut Scratch)) {
+        if catch_unwind(AssertUnwindSafe(|| work(scratch))).is_err() {
+            scratch.clear();
+            self.drop_broken(slot);
         }
     }
 

@@ -8,12 +8,15 @@ use std::{
 };
 
 use parking_lot::Mutex;
+use tandem_line::cipher::SESSION_KEYS;
 use tandem_rtp::{
     fence::FenceVerdict,
-    ids::{LegEpoch, LegId, RelayId},
+    g711::Codec,
+    ids::{LegEpoch, LegId, PayloadType, RelayId},
+    latch::{Origins, Remote},
     session::{
-        Channel, DescribeRefused, DescriptionInvalid, LegStatistics, MediaSession, Owner, RtcpMode,
-        SessionDescription, SessionEvent,
+        Channel, DescribeRefused, DescriptionInvalid, LegStatistics, MediaFormat, MediaSession,
+        Owner, RtcpMode, SessionDescription, SessionEvent,
     },
     srtp::SrtpKeys,
     time::MonotonicTime,
@@ -22,7 +25,8 @@ use thiserror::Error;
 
 use super::{
     GROUP, Intake, Lifecycle, MediaPlane,
-    slot::{Activity, Slot, SlotState},
+    lines::Line,
+    slot::{Activity, Ports, Slot, SlotState},
     worker::Wait,
 };
 use crate::{
@@ -41,6 +45,8 @@ pub struct WantedSession {
     pub local_port: Option<u16>,
     /// For each peer on another relay, where that relay takes links.
     pub peer_links: Vec<(RelayId, SocketAddr)>,
+    /// The line of the leg's browser; `None` for a SIP phone or a trunk.
+    pub line: Option<String>,
 }
 
 /// A session that is as its owner wants it.
@@ -86,6 +92,9 @@ pub enum PutRefused {
     /// The system refuses a socket.
     #[error("the system refuses a media socket: {0}; check the limit of open files")]
     Socket(io::Error),
+    /// The browser has not finished its handshake, or is gone.
+    #[error("the line is not connected; use another one")]
+    NoLine,
     /// No new sessions.
     #[error("this relay retires and takes no new session; use another one")]
     Retiring,
@@ -199,12 +208,18 @@ impl MediaPlane {
         drop(table);
         let mut state = slot.state.lock();
         state.activity = Activity::Ended;
-        state.links.clear();
+        state.links = Box::default();
         let statistics = state.session.statistics(self.clock.now());
+        if let Some(line) = state.line.take() {
+            line.detach(slot);
+        }
         drop(state);
         if was_there {
             self.counters.lost_of_ended.add(statistics.lost);
             crate::telemetry::leg_ended(&statistics);
+            if slot.ports.is_none() {
+                crate::telemetry::leg_on_line_ended(&statistics);
+            }
         }
         if let Some(worker) = self.workers.get(slot.worker) {
             worker.remove(slot, wait);
@@ -246,15 +261,22 @@ impl MediaPlane {
         slot: &Arc<Slot>,
         wanted: WantedSession,
     ) -> Result<PutDone, PutRefused> {
-        let description = wanted.description;
+        let mut description = wanted.description;
         let mut state = slot.state.lock();
         state.session.admit(&description)?;
         fence(lifecycle, &description)?;
+        if wanted.line.is_some() == slot.ports.is_some() {
+            return Err(PutRefused::Invalid(
+                "a session cannot change between a line and ports of its own",
+            ));
+        }
+        let line = self.fit_to_line(wanted.line.as_deref(), &mut description)?;
         self.open_rtcp(slot, description.rtcp_mode)?;
         // From here on only a link can refuse, and then those at hand are kept.
         change_links(lifecycle, &mut state.links, &wanted.peer_links)?;
         let now = self.clock.now();
         state.session.describe(now, description)?;
+        self.use_line(slot, &mut state, line);
         slot.report_events(self, now, &mut state);
         Ok(PutDone { local_rtp: slot.local_rtp(self), keys: state.session.srtp_keys() })
     }
@@ -273,10 +295,12 @@ impl MediaPlane {
         if self.session_count() >= self.sessions_max + spare {
             return Err(PutRefused::Full { max: self.sessions_max });
         }
-        let mut links = Vec::new();
+        let line = self.fit_to_line(wanted.line.as_deref(), &mut description)?;
+        let mut links = Box::default();
         change_links(lifecycle, &mut links, &wanted.peer_links)?;
         let (leg, mode) = (description.leg, description.rtcp_mode);
-        let (ports, sockets) = self.open_sockets(wanted.local_port, mode)?;
+        let ports =
+            if line.is_some() { None } else { Some(self.open_ports(wanted.local_port, mode)?) };
         lifecycle.next_key += 1;
         let worker = (leg.ordinal() % self.workers.len().max(1) as u64) as usize;
         let handle = self.workers.get(worker).ok_or(PutRefused::Invalid("no media thread"))?;
@@ -292,23 +316,41 @@ impl MediaPlane {
             key: lifecycle.next_key,
             worker,
             ports,
-            rtp: sockets.rtp,
-            rtcp: sockets.rtcp.map_or_else(OnceLock::new, OnceLock::from),
-            state: Mutex::new(SlotState { session, links, activity: Activity::Active }),
+            state: Mutex::new(SlotState { session, links, line: None, activity: Activity::Active }),
             rests_until_us: 0.into(),
         });
         handle.add(&slot).map_err(PutRefused::Socket)?;
+        self.use_line(&slot, &mut slot.state.lock(), line);
         let local_rtp = slot.local_rtp(self);
         self.table.write().insert(leg, Arc::clone(&slot));
         slot.report_events(self, self.clock.now(), &mut slot.state.lock());
         Ok(PutDone { local_rtp, keys })
     }
 
-    fn open_sockets(
+    /// Finds a session's line. What a SIP phone negotiates is the same on every line, and the line does the encrypting.
+    fn fit_to_line(
         &self,
-        wanted: Option<u16>,
-        mode: RtcpMode,
-    ) -> Result<(PortPair, Sockets), PutRefused> {
+        name: Option<&str>,
+        description: &mut SessionDescription,
+    ) -> Result<Option<Arc<Line>>, PutRefused> {
+        let Some(name) = name else { return Ok(None) };
+        let line = self.line_named(name).ok_or(PutRefused::NoLine)?;
+        let source = line.source().ok_or(PutRefused::NoLine)?;
+        description.remote = Some(Remote { rtp: source, rtcp: source });
+        description.origins = Origins::none();
+        description.rtcp_mode = RtcpMode::Mux;
+        description.srtp = None;
+        description.format = MediaFormat {
+            codec: Codec::Pcmu,
+            payload_type: PayloadType::PCMU,
+            dtmf_payload_type: Some(SESSION_KEYS),
+            dtmf_received: None,
+            packet_ms: None,
+        };
+        Ok(Some(line))
+    }
+
+    fn open_ports(&self, wanted: Option<u16>, mode: RtcpMode) -> Result<Ports, PutRefused> {
         if let Some(port) = wanted {
             if !self.ports.has_pair_at(port) {
                 return Err(PutRefused::Invalid(
@@ -317,14 +359,14 @@ impl MediaPlane {
             }
             let pair = self.ports.take_exactly(port).ok_or(PutRefused::PortTaken { port })?;
             let sockets = Sockets::bind(self.address, &pair, mode);
-            return Ok((pair, sockets.map_err(|error| port_error(error, port))?));
+            return Ok(sockets.map_err(|error| port_error(error, port))?.at(pair));
         }
         // Another program may sit on a port of the range: the next pair is tried, within a bound.
         let mut taken = Vec::new();
         while taken.len() < PORT_TRIES_MAX {
             let pair = self.ports.take().ok_or(PutRefused::NoPortFree)?;
             match Sockets::bind(self.address, &pair, mode) {
-                Ok(sockets) => return Ok((pair, sockets)),
+                Ok(sockets) => return Ok(sockets.at(pair)),
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => taken.push(pair),
                 Err(error) => return Err(PutRefused::Socket(error)),
             }
@@ -333,12 +375,13 @@ impl MediaPlane {
     }
 
     fn open_rtcp(&self, slot: &Arc<Slot>, mode: RtcpMode) -> Result<(), PutRefused> {
-        if mode == RtcpMode::Mux || slot.rtcp.get().is_some() {
+        let Some(ports) = &slot.ports else { return Ok(()) };
+        if mode == RtcpMode::Mux || ports.rtcp.get().is_some() {
             return Ok(());
         }
-        let port = slot.ports.rtcp();
+        let port = ports.pair.rtcp();
         let socket = bind_media(self.address, port).map_err(|error| port_error(error, port))?;
-        let rtcp = slot.rtcp.get_or_init(|| socket);
+        let rtcp = ports.rtcp.get_or_init(|| socket);
         match self.workers.get(slot.worker) {
             Some(worker) => worker.watch(slot, Channel::Rtcp, rtcp).map_err(PutRefused::Socket),
             None => Err(PutRefused::Invalid("no media thread")),
@@ -371,6 +414,10 @@ impl Sockets {
         };
         Ok(Self { rtp, rtcp })
     }
+
+    fn at(self, pair: PortPair) -> Ports {
+        Ports { pair, rtp: self.rtp, rtcp: self.rtcp.map_or_else(OnceLock::new, OnceLock::from) }
+    }
 }
 
 fn port_error(error: io::Error, port: u16) -> PutRefused {
@@ -391,7 +438,7 @@ fn fence(lifecycle: &mut Lifecycle, description: &SessionDescription) -> Result<
 /// changes.
 fn change_links(
     lifecycle: &Lifecycle,
-    flows: &mut Vec<LinkFlow>,
+    flows: &mut Box<[LinkFlow]>,
     wanted: &[(RelayId, SocketAddr)],
 ) -> Result<(), LinkFull> {
     let mut unused: Vec<usize> = (0..flows.len()).collect();
@@ -405,15 +452,16 @@ fn change_links(
             added.push(links.attach(relay, *address)?);
         }
     }
+    let mut kept = std::mem::take(flows).into_vec();
     for at in unused.into_iter().rev() {
-        flows.remove(at);
+        kept.remove(at);
     }
     for (relay, address) in wanted {
-        flows
-            .iter()
+        kept.iter()
             .filter(|flow| flow.relay() == relay)
             .for_each(|flow| flow.set_address(*address));
     }
-    flows.append(&mut added);
+    kept.extend(added);
+    *flows = kept.into_boxed_slice();
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::{
     net::{SocketAddr, UdpSocket},
     ops::Range,
     sync::{
-        OnceLock,
+        Arc, OnceLock,
         atomic::{AtomicU64, Ordering},
     },
 };
@@ -18,7 +18,7 @@ use tandem_rtp::{
     time::MonotonicTime,
 };
 
-use super::MediaPlane;
+use super::{LinePorts, MediaPlane, lines::Line};
 use crate::{limits::SLOT_BYTES_MAX, link::LinkFlow, ports::PortPair};
 
 /// One session and what it holds of the system: at most two open files.
@@ -27,20 +27,28 @@ pub(super) struct Slot {
     /// Names the slot in events of the system; never used twice.
     pub(super) key: u64,
     pub(super) worker: usize,
-    pub(super) ports: PortPair,
-    pub(super) rtp: UdpSocket,
-    /// Absent as long as RTCP shares the RTP port.
-    pub(super) rtcp: OnceLock<UdpSocket>,
+    /// Absent for a session on a line.
+    pub(super) ports: Option<Ports>,
     pub(super) state: Mutex<SlotState>,
     /// A copy of [`MediaSession::rests_until`], which the tick reads without the lock.
     pub(super) rests_until_us: AtomicU64,
+}
+
+/// The sockets of a session towards a SIP phone or a trunk.
+pub(super) struct Ports {
+    pub(super) pair: PortPair,
+    pub(super) rtp: UdpSocket,
+    /// Absent as long as RTCP shares the RTP port.
+    pub(super) rtcp: OnceLock<UdpSocket>,
 }
 
 /// What changes while a slot lives.
 pub(super) struct SlotState {
     pub(super) session: MediaSession,
     /// One for each peer on another relay.
-    pub(super) links: Vec<LinkFlow>,
+    pub(super) links: Box<[LinkFlow]>,
+    /// Present for a session towards a browser.
+    pub(super) line: Option<Arc<Line>>,
     pub(super) activity: Activity,
 }
 
@@ -154,12 +162,25 @@ impl Slot {
         let mut state = self.state.lock();
         self.with_sink(plane, now, &mut state, None, |session, sink| session.close(now, sink));
         state.activity = Activity::Ended;
-        state.links.clear();
+        state.links = Box::default();
     }
 
     /// The address that stands in the SDP.
     pub(super) fn local_rtp(&self, plane: &MediaPlane) -> SocketAddr {
-        SocketAddr::new(plane.public_address, self.ports.rtp())
+        let of_lines = || {
+            let LinePorts { udp, tcp } = plane.line_ports();
+            udp.or(tcp).expect("a relay with a line has a port for it")
+        };
+        self.ports
+            .as_ref()
+            .map_or_else(of_lines, |ports| SocketAddr::new(plane.public_address, ports.pair.rtp()))
+    }
+
+    pub(super) fn sockets(&self) -> impl Iterator<Item = (Channel, &UdpSocket)> {
+        self.ports.iter().flat_map(|ports| {
+            let rtcp = ports.rtcp.get().map(|socket| (Channel::Rtcp, socket));
+            [(Channel::Rtp, &ports.rtp)].into_iter().chain(rtcp)
+        })
     }
 
     fn with_sink<R>(
@@ -170,13 +191,14 @@ impl Slot {
         scratch: Option<&mut Scratch>,
         handle: impl FnOnce(&mut MediaSession, &mut SlotSink<'_>) -> R,
     ) -> R {
-        let SlotState { session, links, activity } = state;
+        let SlotState { session, links, line, activity } = state;
         let (owner, epoch) = (session.owner(), session.epoch());
         let mut sink = SlotSink {
             slot: self,
             plane,
             now,
             links,
+            line: line.as_deref(),
             scratch,
             events: Vec::new(),
             activity: *activity,
@@ -197,6 +219,7 @@ struct SlotSink<'a> {
     plane: &'a MediaPlane,
     now: MonotonicTime,
     links: &'a [LinkFlow],
+    line: Option<&'a Line>,
     scratch: Option<&'a mut Scratch>,
     /// Rare; an empty vector costs nothing.
     events: Vec<SessionEvent>,
@@ -233,9 +256,13 @@ impl Sink for SlotSink<'_> {
 
 impl SlotSink<'_> {
     fn transmit(&self, channel: Channel, to: SocketAddr, packet: &[u8]) {
+        if let Some(line) = self.line {
+            return self.plane.send_on_line(self.now, line, self.slot.key, packet);
+        }
+        let Some(ports) = &self.slot.ports else { return };
         let socket = match channel {
-            Channel::Rtp => &self.slot.rtp,
-            Channel::Rtcp => self.slot.rtcp.get().unwrap_or(&self.slot.rtp),
+            Channel::Rtp => &ports.rtp,
+            Channel::Rtcp => ports.rtcp.get().unwrap_or(&ports.rtp),
         };
         let counters = &self.plane.counters;
         match socket.send_to(packet, to) {

@@ -133,9 +133,8 @@ impl WorkerHandle {
     /// Gives the worker a slot. A packet that is reported before the command is obeyed is reported again.
     pub(super) fn add(&self, slot: &Arc<Slot>) -> io::Result<()> {
         self.command(Command::Add(Arc::clone(slot)));
-        let watched = self.watch(slot, Channel::Rtp, &slot.rtp).and_then(|()| {
-            slot.rtcp.get().map_or(Ok(()), |rtcp| self.watch(slot, Channel::Rtcp, rtcp))
-        });
+        let watched =
+            slot.sockets().try_for_each(|(channel, socket)| self.watch(slot, channel, socket));
         if watched.is_err() {
             self.command(Command::Remove(slot.key, None));
         }
@@ -155,7 +154,7 @@ impl WorkerHandle {
 
     /// Takes a slot away.
     pub(super) fn remove(&self, slot: &Slot, wait: Wait) {
-        for socket in [Some(&slot.rtp), slot.rtcp.get()].into_iter().flatten() {
+        for (_, socket) in slot.sockets() {
             if let Err(error) = epoll::delete(&self.poll, socket) {
                 tracing::debug!(leg = %slot.leg, %error, "a socket was not watched");
             }
@@ -278,22 +277,15 @@ impl<'a> Worker<'a> {
 
     fn receive(&mut self, data: u64) {
         let Some(slot) = self.slots.get(&(data >> 1)) else { return };
-        let (channel, socket) = match data & 1 {
-            0 => (Channel::Rtp, Some(&slot.rtp)),
-            _ => (Channel::Rtcp, slot.rtcp.get()),
-        };
-        let Some(socket) = socket else { return };
+        let channel = if data & 1 == 0 { Channel::Rtp } else { Channel::Rtcp };
+        let Some((_, socket)) = slot.sockets().find(|(own, _)| *own == channel) else { return };
         // One packet each turn: a second look would mostly find nothing and cost a system call, and
         // where there is more the next wait returns at once.
-        let contained = catch_unwind(AssertUnwindSafe(|| {
-            let Ok((len, from)) = socket.recv_from(&mut self.datagram[..]) else { return };
-            let Some(bytes) = self.datagram.get(..len) else { return };
-            self.plane.handle_phone_packet(slot, channel, from, bytes, &mut self.scratch);
-        }));
-        if contained.is_err() {
-            self.scratch.clear();
-            self.plane.drop_broken(slot);
-        }
+        let Ok((len, from)) = socket.recv_from(&mut self.datagram[..]) else { return };
+        let Some(bytes) = self.datagram.get(..len) else { return };
+        self.plane.contain(slot, &mut self.scratch, |scratch| {
+            self.plane.handle_phone_packet(slot, channel, from, bytes, scratch);
+        });
     }
 
     fn tick(&mut self) {

@@ -8,6 +8,7 @@ mod bridge;
 mod control;
 mod conversations;
 mod keys;
+mod lines;
 mod links;
 mod load;
 mod processes;

@@ -78,6 +78,7 @@ mod user;
 mod voicemail;
 mod warnings;
 mod webhook;
+mod widget;
 
 use std::path::PathBuf;
 
@@ -141,6 +142,8 @@ enum Command {
     Agent(agent::Arguments),
     /// Manage teams of agents.
     Team(team::Arguments),
+    /// Let the visitors of a site call a number from their browser.
+    Widget(widget::Arguments),
     /// Manage shared phones and who sits at them.
     Phone(phone::Arguments),
     /// Manage SIP trunks to carriers.
@@ -364,6 +367,7 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
         Command::Team(arguments) => team::run(arguments),
+        Command::Widget(arguments) => widget::run(arguments),
         Command::Alert(arguments) => alert::run(arguments),
         Command::Report(arguments) => saved_report::run(arguments),
         Command::Mail(arguments) => mail::run(arguments),

@@ -113,7 +113,7 @@ pub(super) async fn create<E: Entry>(
 }
 
 /// Warns, and makes a change. Returns the settings that it changes.
-async fn change(
+pub(super) async fn change(
     session: &Session,
     request: ChangeSettingsRequest,
 ) -> Result<(Vec<ConfigFieldChange>, PutReply), CliError> {

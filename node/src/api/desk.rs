@@ -23,7 +23,7 @@ use super::{
     contacts::{HIDDEN, visits::Visited},
     contacts::{contact_id, records::outcome_of},
     live::{TICK, Updates, is_cut_off},
-    name,
+    name, name_if_any,
     paging::{Cursor, Look},
     read::View,
     tenancy::refused,
@@ -31,7 +31,7 @@ use super::{
 use crate::{rpc::desk_server::Desk, ticks};
 
 /// A desk hears from its node this often, also when nothing changes.
-const SIGN_OF_LIFE: Duration = Duration::from_millis(450);
+pub(super) const SIGN_OF_LIFE: Duration = Duration::from_millis(450);
 /// Colleagues, and queues, in one answer of the directory.
 const FOUND_MAX: usize = 20;
 /// Flows that an agent chooses from.
@@ -119,18 +119,31 @@ impl Desk for Api {
         &self,
         request: Request<api::DeskChoicesRequest>,
     ) -> Result<Response<api::DeskChoices>, Status> {
-        let choices = |View { machine, tenant, .. }: View<'_>| {
-            let state = machine.queue();
+        let agent = name_if_any("agent", &request.get_ref().agent)?;
+        let choices = |view: View<'_>| {
+            let (state, tenant) = (view.machine.queue(), view.tenant);
             let reasons = ('0'..='9').filter_map(|digit| state.break_reason(tenant, digit));
             let flows = state.flows_of(tenant).map(|(name, flow)| (name.clone(), flow.clone()));
-            Ok((reasons.map(|reason| reason.to_string()).collect(), flows.collect::<Vec<_>>()))
+            let agent = agent.as_ref().and_then(|agent| view.agent_named(agent));
+            let address = agent.map(|row| view.machine.emergency_route(row.id.into()).address);
+            Ok((
+                reasons.map(|reason| reason.to_string()).collect(),
+                flows.collect::<Vec<_>>(),
+                address,
+            ))
         };
-        let (_, (break_reasons, flows)) = self.look(&request.get_ref().tenant, 0, choices).await?;
+        let (_, (break_reasons, flows, address)) =
+            self.look(&request.get_ref().tenant, 0, choices).await?;
         let collecting = flows.iter().filter(|(_, flow)| {
             flow.steps.iter().any(|step| matches!(step.action, Action::Collect(_)))
         });
         let flows = collecting.take(FLOWS_MAX).map(|(name, _)| name.to_string()).collect();
-        Ok(Response::new(api::DeskChoices { break_reasons, flows }))
+        Ok(Response::new(api::DeskChoices {
+            break_reasons,
+            flows,
+            has_lines: self.membership.config().relay.has_lines(),
+            emergency_address: address.unwrap_or_default(),
+        }))
     }
 
     async fn caller_history(

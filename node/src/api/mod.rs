@@ -17,6 +17,7 @@ mod drills;
 mod events;
 mod flows;
 pub(crate) mod gate;
+mod lines;
 mod live;
 pub(crate) mod paging;
 mod ranking;

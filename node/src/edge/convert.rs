@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use tandem_callcontrol::io::{
-    MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, SrtpKeys, Tone,
+    LineNews, MediaEvent, MediaReply, Peer, SessionSpec, SignalledKey, Source, SrtpKeys, Tone,
 };
 use tandem_cluster::{
     calls::leg::{Codec, Endpoint, MediaDirection},
+    history::quality::Quality,
     ids::{GroupId, LegEpoch, LegId, Ordinal},
 };
 use tandem_flow::play::{Audio, Piece, Play, SoundId, Start, Then};
@@ -101,6 +102,7 @@ pub(super) fn session(spec: &SessionSpec, now: ClusterTime) -> wire::Session {
             Source::Play(wanted) => Some(play(wanted)),
             _ => None,
         },
+        line: spec.line.as_ref().map(ToString::to_string).unwrap_or_default(),
         recorded_done: spec.recorded.done,
         recorded_numbered: spec.recorded.numbered,
         srtp: spec.srtp.as_ref().map(|srtp| wire::Srtp {
@@ -243,6 +245,7 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
         PutOutcome::Invalid if result.is_encrypted => MediaReply::IsEncrypted,
         PutOutcome::RefusedEpoch => MediaReply::Fenced,
         PutOutcome::StaleRevision => MediaReply::Stale,
+        PutOutcome::NoLine => MediaReply::NoLine,
         // The relay's own words name the setting.
         PutOutcome::NoPortFree | PutOutcome::Full => MediaReply::Refused(result.detail),
         PutOutcome::PortTaken
@@ -253,6 +256,19 @@ pub(super) fn put_reply(result: wire::PutResult) -> MediaReply {
             MediaReply::Refused(format!("{} {}", outcome.as_str_name(), result.detail))
         }
     }
+}
+
+pub(super) fn quality(figures: &wire::LegStatistics) -> Quality {
+    let wire::LegStatistics { received, lost, jitter_us, round_trip_us, .. } = *figures;
+    Quality { received, lost, jitter_us, round_trip_us: Some(round_trip_us).filter(|us| *us > 0) }
+}
+
+pub(super) fn line_news(changed: &wire::LineChanged) -> Option<LineNews> {
+    let line = changed.line.parse().ok()?;
+    Some(match changed.source.clone().and_then(endpoint_from) {
+        Some(source) => LineNews::Connected(line, source.to_string()),
+        None => LineNews::Closed(line),
+    })
 }
 
 /// The sounds that a relay asks for.
@@ -288,7 +304,8 @@ pub(super) fn event(event: wire::RelayEvent) -> Option<(LegId, LegEpoch, MediaEv
             first_sequence: stream.first_sequence.try_into().ok()?,
             first_timestamp: stream.first_timestamp,
         },
-        Event::Opened(_) | Event::Leaving(_) => return None,
+        Event::LineGone(gone) => MediaEvent::LineGone(gone.line.parse().ok()?),
+        Event::Opened(_) | Event::Leaving(_) | Event::LineChanged(_) => return None,
     };
     Some((leg, LegEpoch(event.leg_epoch), what))
 }
@@ -302,6 +319,7 @@ pub(super) mod tests {
     pub(in crate::edge) fn spec() -> SessionSpec {
         let (began, epoch) = (ClusterTime(0), LegEpoch(1));
         SessionSpec {
+            line: None,
             leg: LegId::default(),
             epoch,
             revision: 1,

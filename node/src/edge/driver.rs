@@ -10,8 +10,8 @@ use tandem_callcontrol::{
     CallControl, dialling,
     duties::Duties,
     io::{
-        AgentPin, Finding, Grant, Input, LegState, MediaReply, NoOutcome, Now, Output,
-        PhoneAccount, Screening, Side, TrialId,
+        AgentPin, BrowserRequestId, Finding, Grant, Input, LegState, MediaReply, NoOutcome, Now,
+        Output, PhoneAccount, Screening, Side, TrialId,
     },
     limits::LEGS_MAX,
     settings::Settings,
@@ -21,6 +21,7 @@ use tandem_cluster::{
     command::Command,
     ids::{LegId, PhoneId},
     machine::Machine,
+    node::RelayRecord,
     outgoing::emergency::EmergencyCall,
 };
 use tandem_routing::{
@@ -40,6 +41,7 @@ use tokio::{
 
 use super::{INBOX_MAX, Inbox, Sockets, dns, lease, meter::Meter, notes::Notes, relays::Relays};
 use crate::{
+    browsers::Asker,
     cluster::{
         consensus::{Core, ProposeError},
         liveness::{LEG_IDS, Moment, Registration, RegistrationWatch, SleepDetector},
@@ -90,6 +92,9 @@ pub struct Driver {
     sleeps: SleepDetector,
     /// Who waits for the findings of each test of a trunk, and since when.
     trials: BTreeMap<TrialId, (oneshot::Sender<Vec<Finding>>, Instant)>,
+    /// Who waits for the result of each request of a browser.
+    askers: BTreeMap<BrowserRequestId, Asker>,
+    next_request: BrowserRequestId,
     /// The node's usual threads, for requests to other programs.
     usual: Handle,
 }
@@ -106,7 +111,8 @@ impl Driver {
     ) -> Self {
         let (inbox, inputs) = mpsc::channel(INBOX_MAX);
         let prng = Prng::from_seed(crate::entropy::random_bytes());
-        let relays = Relays::new(&core, Arc::clone(&recordings), inbox.clone());
+        let relays =
+            Relays::new(&core, settings.relay.id.clone(), Arc::clone(&recordings), inbox.clone());
         Self {
             site: settings.site.clone(),
             numbers: settings.numbers.clone(),
@@ -129,17 +135,27 @@ impl Driver {
             duties: Duties::default(),
             sleeps: SleepDetector::after(Moment::now()),
             trials: BTreeMap::new(),
+            askers: BTreeMap::new(),
+            next_request: BrowserRequestId(0),
             usual: Handle::current(),
         }
     }
 
-    /// Serves until the process ends.
-    pub async fn run(mut self, mut registrations: RegistrationWatch) {
+    /// Serves until the process ends. A relay that takes lines is followed from the start, because it has news before any call.
+    pub async fn run(
+        mut self,
+        mut registrations: RegistrationWatch,
+        lines_at: Option<RelayRecord>,
+    ) {
+        if let Some(relay) = &lines_at {
+            self.relays.client_of(relay);
+        }
         self.sockets.udp.start(&self.inbox);
         self.sockets.tcp.start(&self.inbox);
         let (core, observed) = (Arc::clone(&self.core), Arc::clone(&self.core.observed));
         // One future serves many turns, so that a turn costs no more for it.
         let mut next_test = Box::pin(core.trunk_tests.next());
+        let mut next_of_browser = Box::pin(core.browsers.next());
         let mut leases = self.core.lease.subscribe();
         let mut applied = observed.applied.subscribe();
         let mut inputs = Vec::with_capacity(INPUTS_PER_TURN);
@@ -179,6 +195,13 @@ impl Driver {
                     let id = TrialId(self.trials.last_key_value().map_or(0, |(last, _)| last.0 + 1));
                     self.trials.insert(id, (findings, Instant::now()));
                     self.feed(Input::TestTrunk { id, test });
+                }
+                Some((request, asker)) = &mut next_of_browser => {
+                    next_of_browser.set(core.browsers.next());
+                    let id = self.next_request;
+                    self.next_request.0 += 1;
+                    self.askers.insert(id, asker);
+                    self.feed(Input::Browser { id, request: Box::new(request) });
                 }
                 () = sleep_until(wake) => self.feed(Input::Timeout),
                 count = self.inputs.recv_many(&mut inputs, INPUTS_PER_TURN) => {
@@ -261,6 +284,7 @@ impl Driver {
             }
         }
         self.core.intake.set_emergency_call(self.control.has_emergency_call());
+        *self.core.browsers.emergencies.lock() = self.control.emergencies_in_browsers();
     }
 
     // --- the log ------------------------------------------------------------------------------------
@@ -453,6 +477,11 @@ impl Driver {
                 self.sockets.tcp.explain(&mut findings, since);
                 // The operator may have stopped waiting.
                 operator.send(findings).ok();
+                None
+            }
+            Output::BrowserAnswered { id, result } => {
+                // The browser may have stopped waiting.
+                self.askers.remove(&id)?.send(result).ok();
                 None
             }
             Output::Emergency(call) => {

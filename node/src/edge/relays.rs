@@ -9,12 +9,12 @@ use std::{
 
 use parking_lot::Mutex;
 use tandem_callcontrol::io::{
-    Input, MediaOperation, MediaReply, MediaRequest, SessionSpec, Ticket,
+    Input, LineNews, MediaOperation, MediaReply, MediaRequest, SessionSpec, Ticket,
 };
 use tandem_cluster::{
     calls::leg::Endpoint,
     ids::{ContactId, LegEpoch, LegId, NodeId},
-    node::Node,
+    node::{Node, RelayRecord},
 };
 use tandem_flow::play::SoundId;
 use tandem_proto::relay::v1::{self as wire, change_request::Change};
@@ -68,6 +68,8 @@ pub(super) struct Relays {
     core: Arc<Core>,
     recordings: Arc<recordings::Store>,
     node: NodeId,
+    /// The relay on this node's host.
+    own: Name,
     /// Distinguishes this process from earlier ones, whose sessions may still exist.
     process: u64,
     peers: Peers,
@@ -79,7 +81,7 @@ pub(super) struct Relays {
 }
 
 #[derive(Debug)]
-struct Client {
+pub(super) struct Client {
     control: Endpoint,
     requests: mpsc::Sender<MediaRequest>,
     tasks: [JoinHandle<()>; 2],
@@ -92,13 +94,19 @@ impl Drop for Client {
 }
 
 impl Relays {
-    pub(super) fn new(core: &Arc<Core>, recordings: Arc<recordings::Store>, inbox: Inbox) -> Self {
+    pub(super) fn new(
+        core: &Arc<Core>,
+        own: Name,
+        recordings: Arc<recordings::Store>,
+        inbox: Inbox,
+    ) -> Self {
         // Zero means "not given".
         let process = crate::entropy::random_u128() as u64 | 1;
         Self {
             core: Arc::clone(core),
             recordings,
             node: core.member.node,
+            own,
             process,
             peers: core.peers.clone(),
             round_trips: core.round_trips.clone(),
@@ -112,13 +120,20 @@ impl Relays {
     /// Queues a request; its answer comes as an input. `Err` when it cannot be queued.
     pub(super) fn ask(&mut self, request: MediaRequest) -> Result<(), Ticket> {
         let ticket = request.ticket;
-        let (id, control) = (request.relay.id.clone(), request.relay.control.clone());
-        if self.clients.get(&id).is_none_or(|client| client.control != control) {
-            let client = self.client(&id, &control).ok_or(ticket)?;
+        let client = self.client_of(&request.relay).ok_or(ticket)?;
+        client.requests.try_send(request).map_err(|_| ticket)
+    }
+
+    /// The client of a relay, which follows its events from the moment at which it is made.
+    pub(super) fn client_of(
+        &mut self,
+        RelayRecord { id, control, .. }: &RelayRecord,
+    ) -> Option<&Client> {
+        if self.clients.get(id).is_none_or(|client| client.control != *control) {
+            let client = self.client(id, control)?;
             self.clients.insert(id.clone(), client);
         }
-        let client = self.clients.get(&id).ok_or(ticket)?;
-        client.requests.try_send(request).map_err(|_| ticket)
+        self.clients.get(id)
     }
 
     fn client(&self, id: &Name, control: &Endpoint) -> Option<Client> {
@@ -139,7 +154,7 @@ impl Relays {
             node: self.node,
             process: self.process,
             relay: id.clone(),
-            is_own: its_node == Some(self.node),
+            is_own: *id == self.own,
             channel,
             changes: Exchange::default(),
             sounds,
@@ -456,13 +471,15 @@ async fn remove(shared: &Shared, removals: Vec<(Ticket, LegId, LegEpoch)>) {
     let reply = if result.is_ok() { MediaReply::Removed } else { MediaReply::Unreachable };
     let mut results = result.unwrap_or_default().remove.unwrap_or_default().results.into_iter();
     for (ticket, leg, _) in removals {
+        let mut reply = reply.clone();
         if let Some(figures) = results.next().and_then(|result| result.statistics) {
+            reply = MediaReply::Measured(convert::quality(&figures));
             shared
                 .observed
                 .traces
                 .step(leg, || What::Figures(shared.relay.clone(), Box::new(figures)));
         }
-        shared.reply(ticket, reply.clone()).await;
+        shared.reply(ticket, reply).await;
     }
 }
 
@@ -518,6 +535,7 @@ impl Outage {
 async fn listen(shared: Shared) {
     let mut pause = EVENTS_AGAIN;
     let mut outage = Outage::default();
+    let mut has_ended = false;
     loop {
         let request = wire::EventsRequest { node: shared.node.0, process: shared.process };
         match shared
@@ -527,11 +545,32 @@ async fn listen(shared: Shared) {
         {
             Ok(mut events) => {
                 outage.ends();
+                has_ended = false;
+                // The lines among the opening states.
+                let mut lines = Some(Vec::new());
                 while let Ok(Some(event)) = events.message().await {
                     pause = EVENTS_AGAIN;
                     match &event.event {
                         Some(wire::relay_event::Event::Opened(opened)) => {
                             shared.saw(opened.incarnation.clone()).await;
+                            if shared.is_own {
+                                shared
+                                    .tell(Input::Lines(LineNews::All(
+                                        lines.take().unwrap_or_default(),
+                                    )))
+                                    .await;
+                            }
+                        }
+                        Some(wire::relay_event::Event::LineChanged(changed)) => {
+                            match (convert::line_news(changed), &mut lines) {
+                                (Some(LineNews::Connected(line, source)), Some(lines)) => {
+                                    lines.push((line, source))
+                                }
+                                (Some(news), _) => shared.tell(Input::Lines(news)).await,
+                                (None, _) => {
+                                    tracing::warn!(relay = %shared.relay, "a relay tells of a line whose name this node cannot read")
+                                }
+                            }
                         }
                         Some(wire::relay_event::Event::Leaving(_)) => shared.leaves().await,
                         _ => {
@@ -546,6 +585,9 @@ async fn listen(shared: Shared) {
             Err(status) => {
                 tracing::trace!(relay = %shared.relay, %status, "no events of a relay");
                 let silence = Silence::of(&status);
+                if silence == Silence::Refused && !std::mem::replace(&mut has_ended, true) {
+                    shared.tell(Input::RelayEnded { relay: shared.relay.clone() }).await;
+                }
                 if !shared.has_its_node() && outage.is_too_long(Instant::now(), silence) {
                     if !std::mem::replace(&mut outage.is_told, true) {
                         tracing::warn!(relay = %shared.relay, "a relay cannot be reached: its calls are moved");

@@ -79,7 +79,20 @@ pub const TABLES: &[(&str, &[&str])] = &[
     ("log", &["format", "level"]),
     ("telemetry", TelemetryConfig::KEYS),
     ("backup", &["every_hours", "keep"]),
-    ("web", &["listen", "url", "cert", "key", "shared_url", "trusted_proxies", "hsts_s"]),
+    (
+        "web",
+        &[
+            "listen",
+            "url",
+            "cert",
+            "key",
+            "shared_url",
+            "trusted_proxies",
+            "hsts_s",
+            "turn_urls",
+            "turn_secret",
+        ],
+    ),
     ("ask", &["ca_file", "proxy", "no_proxy"]),
     ("drill", &["ports"]),
 ];
@@ -263,6 +276,8 @@ cluster = "demo"
 media_address = "127.0.1.1"
 public_media_address = "192.0.2.10"
 media_ports = "20000-21999"
+line_udp_port = 7500
+line_tcp_port = 7500
 control = "127.0.1.1:7300"
 link = "127.0.1.1:7301"
 data_dir = "relay"

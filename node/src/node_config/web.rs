@@ -4,6 +4,7 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
 use tandem_callcontrol::settings::Network;
+use tandem_routing::trunk::Host;
 use url::Url;
 
 use super::InvalidSetting;
@@ -25,6 +26,34 @@ pub struct WebConfig {
     pub trusted_proxies: Vec<String>,
     /// For so long, browsers reach this host only by HTTPS with a trusted certificate (RFC 6797). 0 says nothing.
     pub hsts_s: u32,
+    /// A TURN server for browsers that reach no relay by themselves, as `turns:turn.example.net:443?transport=tcp`.
+    pub turn_urls: Vec<String>,
+    /// The secret that this server shares with the nodes.
+    pub turn_secret: Option<TurnSecret>,
+}
+
+/// A text that no log shows.
+#[derive(Clone, Deserialize, Serialize)]
+#[serde(transparent)]
+pub struct TurnSecret(String);
+
+impl TurnSecret {
+    pub(crate) fn expose(&self) -> &str {
+        &self.0
+    }
+}
+
+impl std::fmt::Debug for TurnSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("TurnSecret(…)")
+    }
+}
+
+/// A browser opens no line at all when it cannot read the address of a TURN server (RFC 7065).
+fn is_turn_url(text: &str) -> bool {
+    let Some(("turn" | "turns", rest)) = text.split_once(':') else { return false };
+    let (host, query) = rest.split_once('?').unwrap_or((rest, "transport=udp"));
+    Host::parse(host).is_some() && ["transport=udp", "transport=tcp"].contains(&query)
 }
 
 /// An HTTPS address without a path, as browsers write it.
@@ -72,6 +101,23 @@ impl WebConfig {
                 "listen",
                 "it is missing, so no port would be opened",
                 "write it as \"192.0.2.10:7443\"",
+            );
+        }
+        if self.turn_urls.is_empty()
+            != self.turn_secret.as_ref().is_none_or(|secret| secret.0.is_empty())
+        {
+            return invalid(
+                "turn_urls",
+                "turn_urls and turn_secret belong together, and one is missing",
+                "set both, or none",
+            );
+        }
+        if let Some(text) = self.turn_urls.iter().find(|text| !is_turn_url(text)) {
+            let remedy = "write each as \"turn:turn.example.net:3478\" or \"turns:turn.example.net:443?transport=tcp\"";
+            return invalid(
+                "turn_urls",
+                &format!("{text:?} is not the address of a TURN server"),
+                remedy,
             );
         }
         if self.url.is_some() && self.origin().is_none() {

@@ -90,6 +90,7 @@ impl What {
             MediaEvent::Recorded { .. } => ("the caller is recorded", None),
             MediaEvent::Restarted { .. } => ("the relay begins its stream anew", None),
             MediaEvent::Gone => ("the relay has ended the session", None),
+            MediaEvent::LineGone(_) => ("the browser's line has closed", None),
         };
         Self::Audio(text, from.cloned().map(Box::new))
     }

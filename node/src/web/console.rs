@@ -18,6 +18,7 @@ use super::routes::{Answer, whole, with};
 pub type ConsoleFiles = &'static [(&'static str, &'static [u8])];
 
 const PAGE: &str = "/index.html";
+const WIDGET_PAGE: &str = "/call.html";
 
 pub(super) struct Console {
     files: ConsoleFiles,
@@ -64,11 +65,21 @@ pub(super) struct File<'a> {
 
 impl File<'_> {
     pub(super) fn is_page(&self) -> bool {
-        self.path == PAGE
+        self.path == PAGE || self.is_widget()
     }
 
-    /// `origins` are those of all nodes: the page goes on at another one when its own is lost.
-    pub(super) fn answer(&self, asked: &HeaderMap, origins: &[String]) -> Answer {
+    pub(super) fn is_widget(&self) -> bool {
+        self.path == WIDGET_PAGE
+    }
+
+    /// `origins` are those of all nodes: the page goes on at another one when its own is lost. `framers` are those that may
+    /// show it in a frame.
+    pub(super) fn answer(
+        &self,
+        asked: &HeaderMap,
+        origins: &[String],
+        framers: &[String],
+    ) -> Answer {
         let Console { tag, import_map_hash, .. } = self.console;
         let has = |name, part: &str| {
             asked
@@ -97,7 +108,7 @@ impl File<'_> {
             [(header::CACHE_CONTROL, "no-cache"), (header::VARY, "accept-encoding, origin"), alone],
         );
         let policy = self.is_page().then(|| {
-            (header::CONTENT_SECURITY_POLICY, Cow::Owned(policy(origins, import_map_hash)))
+            (header::CONTENT_SECURITY_POLICY, Cow::Owned(policy(origins, framers, import_map_hash)))
         });
         for (name, text) in policy.into_iter().chain([(header::ETAG, Cow::Borrowed(tag.as_str()))])
         {
@@ -107,7 +118,8 @@ impl File<'_> {
     }
 }
 
-fn policy(origins: &[String], import_map_hash: &str) -> String {
+fn policy(origins: &[String], framers: &[String], import_map_hash: &str) -> String {
+    let framers = if framers.is_empty() { "'none'".to_owned() } else { framers.join(" ") };
     // A policy has no way to name an IPv6 address.
     let others = if origins.iter().any(|origin| origin.contains('[')) {
         "https:".to_owned()
@@ -116,7 +128,7 @@ fn policy(origins: &[String], import_map_hash: &str) -> String {
     };
     format!(
         "default-src 'none'; script-src 'self' 'sha256-{import_map_hash}'; style-src 'self'; img-src 'self'; media-src blob:; \
-         connect-src 'self' {others}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
+         connect-src 'self' {others}; base-uri 'none'; form-action 'none'; frame-ancestors {framers}; \
          require-trusted-types-for 'script'; trusted-types 'none'"
     )
 }

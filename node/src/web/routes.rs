@@ -13,7 +13,13 @@ use tonic::Code;
 
 use tandem_callcontrol::settings::Network;
 
-use super::{console::Console, forwarded::client_of, json, openapi};
+use tandem_routing::name::Name;
+
+use super::{
+    console::{Console, File},
+    forwarded::client_of,
+    json, openapi,
+};
 use crate::{
     access::rules::RULES,
     api::{
@@ -98,8 +104,15 @@ impl Site {
                 self.callback(request.uri().query().unwrap_or_default())
             }
             (None, path) if is_read && let Some(file) = self.console.file(path) => {
-                let origins = if file.is_page() { self.origins().await } else { Vec::new() };
-                file.answer(request.headers(), &origins)
+                let (origins, framers) = if file.is_page() {
+                    (
+                        self.origins().await,
+                        self.framers(&file, request.uri().query().unwrap_or_default()).await,
+                    )
+                } else {
+                    <_>::default()
+                };
+                file.answer(request.headers(), &origins, &framers)
             }
             (None, _) => {
                 let text = "there is nothing here: calls are at /tandem.api.v1.Service/Method, and /openapi.json lists them";
@@ -126,6 +139,27 @@ impl Site {
                 .read(|replica, _| replica.0.web_addresses().map(|row| row.url.clone()).collect())
         };
         // A node that is stopping knows none.
+        self.gate.foreground.run(all).await.unwrap_or_default()
+    }
+
+    /// The sites that may show a page in a frame. Its address names the number of a widget, or the tenant of a desk.
+    async fn framers(&self, page: &File<'_>, query: &str) -> Vec<String> {
+        let is_widget = page.is_widget();
+        let wanted = if is_widget { "number" } else { "desk" };
+        let named = url::form_urlencoded::parse(query.as_bytes()).find(|(key, _)| key == wanted);
+        let named = named.and_then(|(_, name)| name.parse::<Name>().ok());
+        let Some((core, name)) = self.gate.membership.core().zip(named) else { return Vec::new() };
+        let all = async move {
+            core.view(|replica, _| {
+                let state = replica.0.queue();
+                let origins = if is_widget {
+                    state.widget(&name).map(|widget| widget.origins).unwrap_or_default()
+                } else {
+                    state.desk_origins(&name)
+                };
+                origins.into_iter().map(str::to_owned).collect()
+            })
+        };
         self.gate.foreground.run(all).await.unwrap_or_default()
     }
 

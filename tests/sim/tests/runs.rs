@@ -2,8 +2,8 @@
 //! some judge must catch.
 
 use tandem_sim::plan::{
-    Plan, Report, alone, calling, conversations, drills, emergency, encryption, flows, oversight,
-    run, shrink, swarm, teams, trunks,
+    Plan, Report, alone, browsers, calling, conversations, drills, emergency, encryption, flows,
+    oversight, run, shrink, swarm, teams, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -204,6 +204,15 @@ fn seeds_with_teams() {
     play(teams::FIRST_SEED + clock_corrected_after_a_move, 1);
 }
 
+// Goal: browsers keep their calls and their lines, beside all other features.
+#[test]
+fn seeds_with_browsers() {
+    let reached = play(browsers::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    for what in ["agent-in-browser", "visitor", "browser-taken-over", "line-of-dead-browser"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+}
+
 // Goal: the faults that these seeds have found between two features do not come back.
 #[test]
 fn seeds_that_found_faults() {
@@ -280,6 +289,7 @@ fn a_few_seeds_of_each_kind() {
         alone::FIRST_SEED,
         swarm::FIRST_SEED,
         teams::FIRST_SEED,
+        browsers::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }

@@ -13,6 +13,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ("tandem-routing", &["tandem-flow"], &[]),
     ("tandem-sip", &[], &[]),
     ("tandem-rtp", &[], &[]),
+    ("tandem-line", &["tandem-rtp"], &[]),
     ("tandem-numbers", &["tandem-sip"], &[]),
     ("tandem-proto", &[], &[]),
     ("tandem-cluster", &["tandem-flow", "tandem-routing", "tandem-rtp"], &[]),
@@ -61,7 +62,14 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ),
     (
         "tandem-media-relay",
-        &["tandem-common", "tandem-version", "tandem-rtp", "tandem-proto", "tandem-rpc"],
+        &[
+            "tandem-common",
+            "tandem-version",
+            "tandem-line",
+            "tandem-rtp",
+            "tandem-proto",
+            "tandem-rpc",
+        ],
         &[],
     ),
     (

@@ -13,6 +13,7 @@ const PURE: &[&str] = &[
     "base64",
     "bytes",
     "chacha20poly1305",
+    "crc32fast",
     "ctr",
     "hmac",
     "icu_properties",
@@ -49,7 +50,7 @@ fn pure_rooms_use_only_pure_libraries() {
     };
     let packages = metadata.workspace_packages();
     let packages: Vec<_> = packages.iter().filter(pure).collect();
-    assert_eq!(packages.len(), 9, "the pure rooms are found");
+    assert_eq!(packages.len(), 10, "the pure rooms are found");
     for package in packages {
         for dependency in &package.dependencies {
             let normal = dependency.kind == DependencyKind::Normal;

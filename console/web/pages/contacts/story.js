@@ -4,6 +4,7 @@ import { call } from "../../lib/api.js";
 import { player } from "../../lib/controls.js";
 import { duration, isPlaced, timeOfDay, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
+import { qualityWords } from "../../lib/quality.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
@@ -202,6 +203,10 @@ export function Story({ id }) {
         ],
         [t.contacts.id, html`<code>${id}</code>`],
         [t.contacts.outcome, mayJudge ? "" : outcome],
+        [
+          t.phone.lines,
+          story.lines.map((line) => `${agentName(line.agent) || line.relay}: ${qualityWords(line)}`).join("; "),
+        ],
         [t.contacts.note, mayJudge || !note ? "" : html`<${Note} id=${id} note=${note} />`],
       ])}
       ${isLive && may("Contacts.Place") && html`<p class="row">${contactActions(contact)}</p>`}

@@ -4,24 +4,27 @@ import { useState } from "preact/hooks";
 import { call, change } from "../../lib/api.js";
 import { action, button, dialogForm, field, openDialog } from "../../lib/controls.js";
 import { agentName } from "../../lib/names.js";
+import { expectOwnCall, running } from "../../lib/own-phone.js";
 import { picker } from "../../lib/pickers.js";
 import { address, tenant } from "../../lib/route.js";
 import { may, ownName, ownPurview } from "../../lib/session.js";
 import { card, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { PhoneOffer } from "../phone/offer.js";
 
 /** @import { Contact } from "../../../api" */
 /** @typedef {keyof typeof t.recordings.modes} Mode */
 
 const phoneKey = () => `tandem.phone ${tenant()} ${ownName()}`;
 
-const ownPhone = () => localStorage.getItem(phoneKey()) ?? ownName();
+export const ownPhone = () => localStorage.getItem(phoneKey()) ?? ownName();
 
 /** @type {(id: string, mode: Mode, supervisor: string) => Promise<unknown>} */
-const supervise = (id, mode, supervisor) =>
-  change("Conversations.Supervise", { id, supervisor, mode, tenant: tenant() }).then(() =>
-    ["listen", "whisper"].includes(mode) ? t.board.phoneRings : undefined,
-  );
+async function supervise(id, mode, supervisor) {
+  expectOwnCall();
+  await change("Conversations.Supervise", { id, supervisor, mode, tenant: tenant() });
+  return ["listen", "whisper"].includes(mode) && !running.value ? t.board.phoneRings : undefined;
+}
 
 /** @param {string} name */
 async function isAgent(name) {
@@ -84,6 +87,6 @@ export function Supervise({ contact: { id, state, channel, oversight } }) {
       about: t.recordings.ringsAt(agentName(ownPhone())),
       actions: !own && button(t.recordings.otherPhone, choose, "small"),
     },
-    html`<p class="row">${superviseButtons(id, offered)}</p>`,
+    html`<p class="row">${superviseButtons(id, offered)}${!own && html`<${PhoneOffer} agent=${ownPhone()} />`}</p>`,
   );
 }

@@ -16,6 +16,7 @@ import {
 } from "../../lib/controls.js";
 import { dateAndTime, daysAgo, duration, sortable, timeOfDay } from "../../lib/format.js";
 import { queueName } from "../../lib/names.js";
+import { expectOwnCall, phoneForDialling } from "../../lib/own-phone.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
@@ -33,17 +34,23 @@ const FAILURE_SHOWN_MS = 60_000;
 export const hasNumber = (caller) => !["", "withheld"].includes(caller);
 
 /**
+ * A phone in this browser calls an emergency number by itself. Every other call rings the agent's phone first.
+ * @param {import("../../lib/api.js").Request<"Dialling.Call">} request
+ */
+export async function placeCall(request) {
+  if (request.number && (await (await phoneForDialling())?.callForHelp(request.number))) return;
+  expectOwnCall();
+  await change("Dialling.Call", request);
+}
+
+/**
  * The node looks the number up, so the agent need not see it.
  * @param {string} contact
  * @param {string} agent
  * @param {"" | "small"} [look]
  */
 export const callBack = (contact, agent, look = "small") =>
-  action(
-    t.contacts.callBack,
-    () => change("Dialling.Call", { agent, contact, tenant: tenant() }).finally(closeDialog),
-    look,
-  );
+  action(t.contacts.callBack, () => placeCall({ agent, contact, tenant: tenant() }).finally(closeDialog), look);
 
 /**
  * The queue decides which number is shown, and which numbers may be called.
@@ -66,8 +73,7 @@ function Dial({ agent, queues }) {
   const actions = (name, { agent: to_agent, queue: to_queue, number }) =>
     action(
       t.calling.call,
-      () =>
-        change("Dialling.Call", { agent, number, to_agent, to_queue, queue, tenant: tenant() }).finally(closeDialog),
+      () => placeCall({ agent, number, to_agent, to_queue, queue, tenant: tenant() }).finally(closeDialog),
       "small",
       { "aria-label": `${t.calling.call}: ${name}` },
     );

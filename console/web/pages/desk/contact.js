@@ -5,6 +5,7 @@ import { call, change } from "../../lib/api.js";
 import { action, button, cancel, closeDialog, openDialog, player } from "../../lib/controls.js";
 import { duration, isPlaced, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
+import { running } from "../../lib/own-phone.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { badge, facts, html, notice } from "../../lib/ui.js";
@@ -42,7 +43,7 @@ function callActions({ id, state, direction, conversation, on_hold_ms }, agent) 
   if (state === "calling" && isPlaced(direction))
     return html`<span class="muted grow">${t.calling.underWay}</span>${hangUp}`;
   if (state !== "connected")
-    return html`<span class="muted">${state === "calling" ? t.desk.callingBack : t.desk.pickUp}</span>`;
+    return html`<span class="muted">${state === "calling" ? t.desk.callingBack : running.value ? t.phone.pickUp : t.desk.pickUp}</span>`;
   const resume = (/** @type {string} */ label, /** @type {"" | "primary"} */ look) =>
     action(label, () => change("Conversations.Resume", which), look);
   const complete = action(t.desk.complete, () => change("Conversations.Transfer", which), "primary");

@@ -1,4 +1,4 @@
-// An agent's desk, beside any SIP phone. Each state has one main action.
+// An agent's desk, beside a SIP phone or with the browser as the phone. Each state has one main action.
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { change } from "../../lib/api.js";
@@ -6,20 +6,23 @@ import { action, button, cancel, closeDialog, field, input, openDialog } from ".
 import { command, count, duration, reasonWords, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFrom } from "../../lib/naming.js";
+import { browserPhone, phoneless, setBrowserPhone } from "../../lib/own-phone.js";
 import { useCall } from "../../lib/reading.js";
 import { ask, tenant } from "../../lib/route.js";
 import { deskAgent, may, ownAgent } from "../../lib/session.js";
 import { useRinging } from "../../lib/sound.js";
+import { useStore } from "../../lib/store.js";
 import { follow } from "../../lib/stream.js";
 import { card, empty, html, loaded, loading, notice, page } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { agentState } from "../agents/index.js";
+import { canBePhone, PhoneOffer } from "../phone/offer.js";
 import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
 import { Recent, useRecent, Voicemails } from "./lists.js";
 import { Notes } from "./notes.js";
 
-/** @import { DeskContact, DeskState } from "../../../api" */
+/** @import { DeskChoices, DeskContact, DeskState } from "../../../api" */
 
 const MORE_TIME_MS = 60_000;
 /** The reason of the pause of an agent whose colleague has the call on their desk. */
@@ -36,8 +39,16 @@ function askForNotifications() {
   if (globalThis.Notification?.permission === "default") Notification.requestPermission();
 }
 
-/** @param {{ desk: DeskState, reasons: string[] }} props */
-function State({ desk: { agent, wrap_up_left_ms, queues }, reasons }) {
+/** @param {{ desk: DeskState, choices?: DeskChoices }} props */
+function State({ desk: { agent, wrap_up_left_ms, queues }, choices }) {
+  const reasons = choices?.break_reasons ?? [];
+  const isPhone = useStore(browserPhone)?.agent === agent?.name;
+  const lacksPhone = !!agent?.capacity.voice && agent.device !== "registered" && !isPhone;
+  const willBePhone = lacksPhone && !!ownAgent() && canBePhone(choices);
+  useEffect(() => {
+    phoneless.set(willBePhone ? agent.name : "");
+    return () => phoneless.set("");
+  }, [willBePhone]);
   const [reason, setReason] = useState("");
   if (!agent) return null;
   const who = { name: agent.name, tenant: tenant() };
@@ -61,6 +72,7 @@ function State({ desk: { agent, wrap_up_left_ms, queues }, reasons }) {
         ${action(t.desk.takeBreak, takeTyped)}`;
   const start = () => {
     askForNotifications();
+    if (willBePhone) setBrowserPhone(agent.name);
     return change("Agents.LogIn", { ...who, ready: true });
   };
   const logOut = action(t.desk.logOut, () => change("Agents.LogOut", who), "small");
@@ -81,7 +93,8 @@ function State({ desk: { agent, wrap_up_left_ms, queues }, reasons }) {
       <span class="grow">${agentState(agent)}</span>
       ${!isOut && html`<span class="timer">${wrap_up_left_ms === undefined ? duration(agent.in_state_ms) : t.desk.left(duration(wrap_up_left_ms))}</span>`}
     </div>
-    ${!!agent.capacity.voice && agent.device !== "registered" && notice(t.desk.noPhone, "warn")}
+    ${lacksPhone && (isOut && willBePhone ? notice(t.phone.willBeBrowser) : notice(t.desk.noPhone, "warn"))}
+      ${isPhone && choices && html`<p class="hint">${choices.emergency_address ? t.phone.address(choices.emergency_address) : t.phone.noAddress}</p>`}
     <div class="row nowrap">${agent.reason === INTERNAL_CALL ? html`<span class="muted">${t.calling.internal}</span>` : actions}</div>
     <div class="row nowrap">
       <p class="hint grow">${queues.length > 0 && `${t.desk.waitingIn} ${queues.map((queue) => `${queueName(queue.name)} ${count(queue.waiting)}`).join(" · ")}`}</p>
@@ -158,10 +171,11 @@ function Desk({ agent }) {
   return html`
     <div class="stack">
       <div class="stack live">
-        <${State} desk=${desk} reasons=${choices?.break_reasons ?? []} />
+        <${State} desk=${desk} choices=${choices} />
         ${desk.contacts.map((one) => contactCard(one, agent, choices?.flows ?? []))}
       </div>
       ${!isInCall && failure(recent.data?.records[0])}
+      ${!!desk.agent?.capacity.voice && html`<div class="row"><${PhoneOffer} agent=${agent} /></div>`}
       <${Calling} agent=${agent} queues=${desk.queues} isInCall=${isInCall} />
     </div>
     ${open.size > 0 && html`<div class="stack">${[...open].map(outcome)}</div>`}

@@ -155,6 +155,18 @@ impl Core {
                 Protection::OpportunisticSrtp
             }
         };
+        let ring = |by: Owner, target: PhoneTarget, others: Vec<PhoneTarget>| {
+            let (phone, caller) = (origin.phone.clone(), returning.caller.clone());
+            let attempt = Attempt {
+                invitation: Invitation { target, agent: phone.clone(), caller, called: phone, by },
+                others,
+                protection,
+                trunks: Vec::new(),
+                shown_number: None,
+                is_psap_callback: returning.is_psap_callback,
+            };
+            NextAttempt { attempt, has_location: false }
+        };
         let attempt = |by: Owner| {
             let mut targets: Vec<&PhoneTarget> = bindings.iter().map(|row| &row.target).collect();
             targets.sort_by_key(|target| target.edge.node != by.node);
@@ -163,19 +175,17 @@ impl Core {
             targets.retain(|it| {
                 contacts.insert(&it.contact_uri) & sources.insert((&it.source, it.transport))
             });
-            let (phone, caller) = (origin.phone.clone(), returning.caller.clone());
-            let target = targets.remove(0).clone();
-            let attempt = Attempt {
-                invitation: Invitation { target, agent: phone.clone(), caller, called: phone, by },
-                others: targets.into_iter().cloned().collect(),
-                protection,
-                trunks: Vec::new(),
-                shown_number: None,
-                is_psap_callback: returning.is_psap_callback,
-            };
-            NextAttempt { attempt, has_location: false }
+            targets.retain(|target| target.line().is_none());
+            let (first, others) = targets.split_first()?;
+            Some(ring(by, (*first).clone(), others.iter().copied().cloned().collect()))
         };
-        call.untried = Some(elsewhere.into_iter().chain([own]).map(attempt).collect());
+        let mut untried = VecDeque::new();
+        // A browser rings alone, whichever node has the leg. The agent's SIP phones ring if it is gone.
+        if dialled_from.line().is_some() {
+            untried.push_back(ring(own, dialled_from.clone(), Vec::new()));
+        }
+        untried.extend(elsewhere.into_iter().chain([own]).filter_map(attempt));
+        call.untried = Some(untried);
         if let Some(account) = account {
             (call.row.phone, call.row.agent) = (account.phone, account.seated);
         }

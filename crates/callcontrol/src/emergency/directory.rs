@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, net::SocketAddr};
 
 use tandem_cluster::{
-    calls::{binding::PhoneTarget, leg::Transport},
+    calls::{binding::PhoneTarget, leg::Transport, line::Line},
     ids::{LegEpoch, LegId, NodeId},
     machine::Machine,
     node::RelayRecord,
@@ -42,6 +42,8 @@ pub(super) struct Logged {
     /// The legs whose owner is lost, and where that node spoke SIP.
     pub(super) orphans: Vec<(LegId, LegEpoch)>,
     pub(super) lost_owner: Option<SocketAddr>,
+    /// The spare lines of its browser.
+    pub(super) spare_lines: Vec<Line>,
     /// Where its phone is registered at this node.
     pub(super) registrations: Vec<PhoneTarget>,
 }
@@ -55,6 +57,10 @@ impl Logged {
         Self {
             row: row.clone(),
             relays: relays.collect(),
+            spare_lines: row
+                .legs()
+                .flat_map(|leg| machine.spare_lines(leg.records.dialog()))
+                .collect(),
             orphans: machine.orphans_of(row).map(|leg| (leg.id, leg.epoch)).collect(),
             lost_owner: lost_owner.as_ref().and_then(record::socket),
             registrations: registered.filter(|target| target.edge.node == node).cloned().collect(),

@@ -3,9 +3,10 @@
 //! They need no log, no lease and no room. Both legs are ordinary ones, and `views` does for them what the log does for all
 //! others. `attempts` has the ways to the other end, `location` what a phone says of its place, and `transfer` the
 //! rescuers' REFER. `reports` tells the log of a call when that is possible, so that `takeover` can go on with it at
-//! another node. `consulted` follows the rescuers whom an agent has called for a caller, through the log.
+//! another node. `browser` begins the calls of browsers. `consulted` follows the rescuers whom an agent has called for a caller, through the log.
 
 mod attempts;
+mod browser;
 mod consulted;
 pub(crate) mod directory;
 mod location;
@@ -47,7 +48,7 @@ use crate::{
     CallControl,
     core::{Core, TicketUse},
     dialling::Help,
-    io::{Now, Output},
+    io::{Now, Output, PhoneAccount},
     leg::{
         Kind, Leg,
         accept::{Incoming, NewCall},
@@ -191,49 +192,27 @@ impl CallControl {
     /// A phone that has proved who it is calls for help.
     pub(crate) fn emergency_invite(&mut self, now: Now, invite: PhoneInvite, help: &Help) {
         let PhoneInvite { server_tx, mut request, source, to_tag, user, account } = invite;
-        let core = &mut self.core;
         let contacts = request.headers.addresses(&HeaderName::Contact).unwrap_or_default();
-        let mut origin = help.origin(user.clone(), account.signed_in);
-        origin.return_to = contacts
-            .first()
-            .map(|contact| contact.uri.expose())
-            .filter(|uri| help.route.takes_return_calls && uri.len() <= DIALOG_TEXT_LEN_MAX)
-            .map(|contact_uri| PhoneTarget {
-                contact_uri,
-                transport: leg_transport(source.transport),
-                source: source.remote.to_string(),
-                edge: Owner { node: core.settings.node, epoch: <_>::default() },
+        let contact_uri = contacts.first().map(|contact| contact.uri.expose());
+        let return_to =
+            contact_uri.filter(|uri| uri.len() <= DIALOG_TEXT_LEN_MAX).map(|contact_uri| {
+                PhoneTarget {
+                    contact_uri,
+                    transport: leg_transport(source.transport),
+                    source: source.remote.to_string(),
+                    edge: Owner { node: self.core.settings.node, epoch: <_>::default() },
+                }
             });
-        let caller = core.new_emergency_leg(core.owner_now(), None);
-        let report = EmergencyCall {
-            began: utc(now),
-            id: caller.id.ordinal.0,
-            node: core.settings.node,
-            tenant: account.tenant,
-            kind: help.kind,
-            origin,
-            dialled: help.number.clone(),
-            trunk: None,
-            progress: Progress::Dialled,
-        };
-        core.await_return_of(now, &report);
-        let location = Location::take_from(&mut request);
-        let untried = core.attempts_for_help(help, &user, location.is_some());
-        let row = RunningEmergency {
-            call: report,
-            phone: account.phone,
-            agent: account.seated,
-            caller,
-            called: None,
-        };
         // Help must not depend on encryption.
         let policy = match account.encryption {
             Encryption::Always | Encryption::IfOffered => Encryption::IfOffered,
             Encryption::Never => Encryption::Never,
         };
+        let location = Location::take_from(&mut request);
+        let call =
+            self.core.call_for_help(now, (user.clone(), *account), help, return_to, location);
         let invite = Incoming { server_tx, request, source: &source, to_tag: &to_tag, policy };
-        let call = LocalCall { location, ..LocalCall::new(row, Some(untried)) };
-        self.begin_local_call(now, invite, NewCall::new(Kind::Emergency, user), call);
+        self.accept_local_call(now, invite, NewCall::new(Kind::Emergency, user), call);
     }
 
     /// The emergency call whose shown number or Contact a carrier's INVITE has dialled.
@@ -287,13 +266,26 @@ impl CallControl {
             caller,
             called: None,
         };
-        self.begin_local_call(now, invite, new, LocalCall::new(row, None));
+        self.accept_local_call(now, invite, new, LocalCall::new(row, None));
         let ticket = self.core.ticket(TicketUse::ReturnCall(returning));
         self.core.output(Output::LookUp { ticket, user, dialled: None });
     }
 
-    fn begin_local_call(&mut self, now: Now, invite: Incoming<'_>, new: NewCall, call: LocalCall) {
-        let (server_tx, report) = (invite.server_tx, &call.row.call);
+    fn accept_local_call(&mut self, now: Now, invite: Incoming<'_>, new: NewCall, call: LocalCall) {
+        let leg = call.row.caller.id;
+        match self.begin_local_call(now, call) {
+            Ok(()) => self.accept_invite(now, invite, NewCall { local_id: Some(leg), ..new }),
+            Err((status, why)) => self.core.refuse_call(now, invite.server_tx, status, why),
+        }
+    }
+
+    /// Takes a call on, whose first leg is to be made next, or says why it is refused.
+    fn begin_local_call(
+        &mut self,
+        now: Now,
+        call: LocalCall,
+    ) -> Result<(), (StatusCode, &'static str)> {
+        let report = &call.row.call;
         let is_like = |other: &&LocalCall| {
             (&other.row.call.origin.phone, other.row.call.kind)
                 == (&report.origin.phone, report.kind)
@@ -304,8 +296,7 @@ impl CallControl {
             earlier.map(|other| (other.row.call.began, other.row.caller.id)).collect();
         // Anybody can dial a shown number, and must not push the rescuers off the line.
         if call.is_return() && earlier.len() >= EMERGENCY_CALLS_PER_PHONE_MAX {
-            let why = "the phone has several return calls";
-            return self.core.refuse_call(now, server_tx, StatusCode::BUSY_HERE, why);
+            return Err((StatusCode::BUSY_HERE, "the phone has several return calls"));
         }
         // A phone that has lost its earlier calls must still get through.
         earlier.sort_unstable();
@@ -315,15 +306,13 @@ impl CallControl {
         let core = &mut self.core;
         // Somebody is told even if the call fails right here.
         core.output(Output::Emergency(Box::new(report.clone())));
-        let (leg, has_no_trunk) =
-            (call.row.caller.id, call.untried.as_ref().is_some_and(VecDeque::is_empty));
+        let has_no_trunk = call.untried.as_ref().is_some_and(VecDeque::is_empty);
         core.emergencies.calls.insert(call.row.call.id, call);
         // Another node may have a trunk in its own settings, and the phone tries it after this refusal.
         if has_no_trunk {
-            let why = "no trunk for emergency calls";
-            return core.refuse_call(now, server_tx, StatusCode::SERVICE_UNAVAILABLE, why);
+            return Err((StatusCode::SERVICE_UNAVAILABLE, "no trunk for emergency calls"));
         }
-        self.accept_invite(now, invite, NewCall { local_id: Some(leg), ..new });
+        Ok(())
     }
 }
 
@@ -336,6 +325,43 @@ pub(crate) struct ReturnCall {
 }
 
 impl Core {
+    /// The call of a phone that has dialled an emergency number. Rescuers who call back ring `return_to`.
+    fn call_for_help(
+        &mut self,
+        now: Now,
+        (user, account): (Name, PhoneAccount),
+        help: &Help,
+        return_to: Option<PhoneTarget>,
+        location: Option<Location>,
+    ) -> LocalCall {
+        let untried = self.attempts_for_help(help, &user, location.is_some());
+        let mut origin = help.origin(user, account.signed_in);
+        if help.route.takes_return_calls {
+            origin.return_to = return_to;
+        }
+        let caller = self.new_emergency_leg(self.owner_now(), None);
+        let report = EmergencyCall {
+            began: utc(now),
+            id: caller.id.ordinal.0,
+            node: self.settings.node,
+            tenant: account.tenant,
+            kind: help.kind,
+            origin,
+            dialled: help.number.clone(),
+            trunk: None,
+            progress: Progress::Dialled,
+        };
+        self.await_return_of(now, &report);
+        let row = RunningEmergency {
+            call: report,
+            phone: account.phone,
+            agent: account.seated,
+            caller,
+            called: None,
+        };
+        LocalCall { location, ..LocalCall::new(row, Some(untried)) }
+    }
+
     /// This node, also while it has no epoch.
     fn owner_now(&self) -> Owner {
         Owner { node: self.settings.node, epoch: self.epoch().unwrap_or_default() }

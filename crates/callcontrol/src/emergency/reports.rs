@@ -39,7 +39,7 @@ fn note_leg(row: &mut EmergencyLeg, leg: Option<&Leg>) {
         Some(Stage::Allocating(_) | Stage::Admitting(_) | Stage::Early(_)) => {
             EmergencyStage::Wanted
         }
-        Some(Stage::Preparing | Stage::Inviting(_)) => EmergencyStage::Ringing,
+        Some(Stage::Offered | Stage::Preparing | Stage::Inviting(_)) => EmergencyStage::Ringing,
         Some(Stage::Established) => EmergencyStage::Talking,
     };
     let Some(leg) = leg else { return };

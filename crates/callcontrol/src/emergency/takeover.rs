@@ -13,6 +13,7 @@ use tandem_cluster::{
     calls::{
         binding::PhoneTarget,
         leg::{Control, Transport},
+        line::Holder,
     },
     ids::{LegId, OfferNumber},
     outgoing::{
@@ -79,7 +80,8 @@ impl Logged {
 
     /// Where a leg's peer is. A phone may have come to this node since, by another connection or port.
     fn peer_of(&self, leg: &EmergencyLeg) -> Option<PhoneTarget> {
-        let dialog = leg.records.dialog()?;
+        // A browser cannot be asked. It reads in the log that its call has no owner, and speaks up by itself.
+        let dialog = leg.records.dialog().filter(|dialog| dialog.transport != Transport::Line)?;
         let is_its = |target: &&PhoneTarget| {
             target.transport == dialog.transport
                 && is_same_phone(&target.contact_uri, &dialog.remote_target)
@@ -193,6 +195,7 @@ impl CallControl {
         let mut view =
             self.core.local_view(call, row, called.map(|(_, attempt)| attempt), Goal::Silence);
         view.leg.records = row.records.clone();
+        view.spare_lines.clone_from(&logged.spare_lines);
         view.sip.refused_streams = Some(Box::new(row.refused_streams.clone()));
         view.leg.control = Control::Recovering { since: now.cluster };
         view.relay = row.records.media().and_then(|media| logged.relay(&media.relay));
@@ -214,7 +217,8 @@ impl CallControl {
             (true, _) => {}
         }
         if let Some(peer) = logged.peer_of(row).filter(|peer| logged.registrations.contains(peer)) {
-            (leg.sip.peer, leg.sip.transport) = phone_address(&peer, self.core.settings.udp);
+            (leg.sip_mut().peer, leg.sip_mut().transport) =
+                phone_address(&peer, self.core.settings.udp);
         }
         self.insert(leg);
         self.with_leg(row.id, |core, leg| core.adopt(now, leg));
@@ -276,6 +280,24 @@ impl Core {
             self.propose_running(RunningCommand::GiveUp { call }, TicketUse::Nothing);
         }
         self.emergencies.searches.calls.insert(call, search);
+    }
+
+    /// A browser has spoken of a leg that this node does not have. If that is a lost node's emergency call, it can be reached.
+    pub(crate) fn searched_browser_responds(&mut self, holder: Holder, id: LegId) {
+        let is_its = |leg: &EmergencyLeg| {
+            leg.id == id
+                && leg
+                    .records
+                    .dialog()
+                    .is_some_and(|dialog| dialog.lines().iter().any(|line| line.holder == holder))
+        };
+        let logged =
+            self.trunks.emergency.running.iter().find(|logged| logged.orphaned_legs().any(is_its));
+        if let Some(search) =
+            logged.and_then(|logged| self.emergencies.searches.calls.get_mut(&logged.row.call.id))
+        {
+            search.answered.insert(Asked::Peer(id));
+        }
     }
 
     /// Handles the response to such a question, or its timeout (`None`). False when the request was none.

@@ -56,7 +56,7 @@ pub(super) fn side_of(leg: Option<&Leg>) -> Side {
         (Stage::Inviting(_), bridge) if leg.media.audio == AudioState::Receiving => {
             Side::Ringing(bridge)
         }
-        (Stage::Inviting(_), _) => Side::Ringing(None),
+        (Stage::Inviting(_) | Stage::Offered, _) => Side::Ringing(None),
         _ => Side::Pending,
     }
 }
@@ -155,6 +155,8 @@ impl CallControl {
         leg.trunk.name = attempt.trunks.first().cloned();
         leg.trunk.emergency = Some(Box::new(invite));
         match attempt.protection {
+            // A line is always encrypted, and by itself.
+            _ if leg.is_in_browser() => {}
             Protection::Srtp => leg.media.encryption.turn_on(Profile::Savp),
             Protection::Plain | Protection::SecuredHops => {
                 leg.media.encryption.policy = Encryption::Never
@@ -213,9 +215,7 @@ impl CallControl {
                 return;
             }
             leg.view = Some(view);
-            if let Some(ahead) =
-                leg.sip.dialog.as_ref().map(|dialog| Reserved::ahead(&leg.sip, dialog))
-            {
+            if let Some(ahead) = leg.dialog().map(|dialog| Reserved::ahead(leg.sip(), dialog)) {
                 leg.reserve(ahead);
             }
             if facts.contains(&Fact::Dials) {
@@ -323,6 +323,7 @@ impl Core {
             contested: None,
             may_be_kept_alone: false,
             was_offered: false,
+            spare_lines: Vec::new(),
         }
     }
 

@@ -3,7 +3,11 @@
 use std::sync::Arc;
 
 use tandem_cluster::{
-    calls::leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
+    calls::{
+        leg::{Codec, Endpoint, MediaDirection, StreamOrigin},
+        line::LineName,
+    },
+    history::quality::Quality,
     ids::{ContactId, LegEpoch, LegId},
     node::RelayRecord,
 };
@@ -75,6 +79,8 @@ pub struct SessionSpec {
     /// Present for an encrypted leg.
     pub srtp: Option<Box<SrtpSpec>>,
     pub monitoring: Option<Box<MonitoringSpec>>,
+    /// Present when the peer is the browser on this line.
+    pub line: Option<LineName>,
 }
 
 /// Who gets a leg's audio in one direction only.
@@ -199,6 +205,10 @@ pub enum MediaReply {
     IsEncrypted,
     /// Ended.
     Removed,
+    /// Ended, and the relay has measured this of its peer's audio.
+    Measured(Quality),
+    /// The session's line is not connected.
+    NoLine,
     /// A higher epoch owns the leg: stop acting for it.
     Fenced,
     /// A later description is in force.
@@ -240,6 +250,8 @@ pub enum MediaEvent {
     },
     /// The relay ended the session by itself.
     Gone,
+    /// This line of the session has closed.
+    LineGone(LineName),
 }
 
 impl std::fmt::Debug for MediaEvent {
@@ -255,6 +267,7 @@ impl std::fmt::Debug for MediaEvent {
             Self::Recorded { number, audio } => write!(f, "Recorded({number}, {audio:?})"),
             Self::Restarted { ssrc, .. } => write!(f, "Restarted({ssrc})"),
             Self::Gone => f.write_str("Gone"),
+            Self::LineGone(line) => write!(f, "LineGone({line})"),
         }
     }
 }

@@ -10,6 +10,7 @@
 //! - After [`Input::Incarnation`] with a grant, send [`Input::LegChanged`] for every leg that this epoch
 //!   already owns. The log may have assigned legs before the grant arrived here.
 
+mod browser;
 mod media;
 mod notes;
 
@@ -48,6 +49,9 @@ use tandem_sip::{
 };
 
 pub use self::{
+    browser::{
+        BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, EmergencyInBrowser, LineNews,
+    },
     media::{
         KeySpec, MediaEvent, MediaOperation, MediaReply, MediaRequest, MonitoringSpec, Peer,
         RecordedSpec, SessionSpec, SignalledKey, Source, SrtpKeys, SrtpSpec, Tone,
@@ -164,6 +168,12 @@ pub enum Input {
     Answered { ticket: Ticket, answer: Option<tandem_flow::walk::Answer> },
     /// An operator tests a trunk; [`Output::TrunkTested`] follows.
     TestTrunk { id: TrialId, test: TrunkTest },
+    /// A browser asks for something; [`Output::BrowserAnswered`] follows.
+    Browser { id: BrowserRequestId, request: Box<BrowserRequest> },
+    /// The lines at this node's own relay have changed.
+    Lines(LineNews),
+    /// A relay's port refuses connections, so its process has ended and its lines are gone. Its node may start it again.
+    RelayEnded { relay: Name },
     /// Time has passed.
     Timeout,
     /// This node goes over to a lone site's copy of the machine, or back to the cluster, and keeps its legs and phones. The
@@ -255,6 +265,7 @@ pub struct PhoneAccount {
     pub seated: Option<AgentId>,
     /// What it proves itself with; `None`: it cannot register.
     pub credential: Option<Credential>,
+    /// Its registrations by SIP. The lines of its agent are not among them.
     pub bindings: Vec<Binding>,
     /// The registrations that a later one at another site has replaced.
     pub earlier_bindings: Vec<Binding>,
@@ -289,7 +300,11 @@ impl PhoneAccount {
             help: dialled.and_then(|text| help_for(machine, node, (phone, tenant), text)),
             signed_in: agent.map(|agent| agent.name.clone()),
             credential: machine.credentials().get(&phone).cloned(),
-            bindings: machine.bindings_at(phone).cloned().collect(),
+            bindings: machine
+                .bindings_at(phone)
+                .filter(|row| row.target.line().is_none())
+                .cloned()
+                .collect(),
             earlier_bindings: machine.earlier_bindings_at(phone).cloned().collect(),
             is_agent_away: seated.is_some_and(|agent| machine.queue().is_away(agent)),
         }))
@@ -352,6 +367,8 @@ pub enum Output {
     TrunkTested { id: TrialId, findings: Vec<Finding> },
     /// An emergency call has come so far. Notify somebody, write it to the journal, and tell the log when that is possible.
     Emergency(Box<EmergencyCall>),
+    /// The result of [`Input::Browser`]: the leg that it was about, or that it has made.
+    BrowserAnswered { id: BrowserRequestId, result: Result<LegId, BrowserRefusal> },
     /// Something to log and count.
     Note(Note),
 }

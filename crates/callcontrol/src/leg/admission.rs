@@ -206,8 +206,8 @@ impl Core {
             self.welcome(now, leg);
             return self.code_answered(now, leg);
         }
-        let call = leg.sip.dialog.as_ref().and_then(|dialog| {
-            let mut dialog = record::dialog(leg, dialog, Reserved::now(&leg.sip, dialog));
+        let call = leg.sip().dialog.as_ref().and_then(|dialog| {
+            let mut dialog = record::dialog(leg, dialog, Reserved::now(leg.sip(), dialog));
             // The stage that it will have once the 200 is sent.
             dialog.stage = DialogStage::Confirmed;
             Some(AdmitCall {
@@ -239,6 +239,9 @@ impl Core {
 
     /// Handles the log's decision on a caller's admission.
     pub(crate) fn admitted(&mut self, now: Now, leg: &mut Leg, result: Result<Outcome, NoOutcome>) {
+        if leg.is_in_browser() {
+            return self.widgets_caller_admitted(now, leg, &result);
+        }
         let Stage::Admitting(pending) = &leg.stage else { return };
         // The leg is already in the log, so the admission succeeded even if its reply was lost.
         let result = match &leg.view {
@@ -316,10 +319,10 @@ impl Core {
             return;
         };
         self.pending.remove(&pending.server_tx);
-        if let Some(dialog) = leg.sip.dialog.as_mut() {
+        if let Some(dialog) = leg.sip_mut().dialog.as_mut() {
             dialog.confirm();
         }
-        let agreed = leg.sip.agreed.clone();
+        let agreed = leg.sip().agreed.clone();
         match self.ok(now, leg, pending.server_tx, &pending.request, agreed.as_ref()) {
             Some(mut ok) => {
                 passing::answer_session_id(&mut ok.response.headers, &pending.request);
@@ -349,12 +352,12 @@ impl Core {
         let local = self.local_media(leg, Socket::Present, agreed)?;
         let (body, offered) = match agreed {
             Some(agreed) if !request.body.is_empty() => {
-                (answer(agreed, &local, &mut leg.sip.description).ok()?, None)
+                (answer(agreed, &local, &mut leg.sip_mut().description).ok()?, None)
             }
             agreed => {
                 let capabilities = self.capabilities_of(leg);
                 let (body, offered) =
-                    offer(&capabilities, agreed, &local, &mut leg.sip.description).ok()?;
+                    offer(&capabilities, agreed, &local, &mut leg.sip_mut().description).ok()?;
                 (body, Some(offered))
             }
         };
@@ -363,7 +366,7 @@ impl Core {
         leg.offer_attended_transfer(&mut response.headers);
         let contact = self.contact(leg);
         response.headers.push_address(HeaderName::Contact, &contact);
-        if let Some(timer) = &leg.sip.timer {
+        if let Some(timer) = &leg.sip().timer {
             session_timer::accept(&mut response, request, timer);
         }
         let again = OkRetransmission::new(now.instant, &TimerConfig::default());
@@ -374,10 +377,10 @@ impl Core {
     pub(crate) fn send_ok(&mut self, now: Now, leg: &mut Leg, ok: OkSent) {
         self.respond(now, ok.server_tx, &ok.response);
         self.set_timer(leg.id, TimerKind::Ok, ok.again.poll_timeout());
-        leg.sip.glare.theirs_began();
-        leg.sip.stated = leg.media.local.clone();
-        leg.sip.ok = Some(Box::new(ok));
-        leg.sip.refreshed = now.instant;
+        leg.sip_mut().glare.theirs_began();
+        leg.sip_mut().stated = leg.media.local.clone();
+        leg.sip_mut().ok = Some(Box::new(ok));
+        leg.sip_mut().refreshed = now.instant;
         self.start_session_timer(leg);
     }
 
@@ -499,7 +502,7 @@ impl Core {
     /// What a leg's offers and answers may say.
     pub(crate) fn capabilities_of(&self, leg: &Leg) -> Capabilities {
         // A leg that must be encrypted is never moved to a transport in clear. If it were, it would agree on nothing.
-        let srtp = leg.srtp_over(leg.sip.transport).unwrap_or(Srtp::Required(Profile::Other));
+        let srtp = leg.srtp_over(leg.sip().transport).unwrap_or(Srtp::Required(Profile::Other));
         let mut codecs = self.capabilities.codecs.clone();
         // With the leg's own codec first, no transcoding is needed.
         let first = sdp::Codec::new(record::codec_name(leg.media.codec), 8_000);
@@ -514,12 +517,12 @@ impl Core {
         at: Socket,
         agreed: Option<&Negotiated>,
     ) -> Option<LocalMedia> {
-        let wanted = leg.srtp_over(leg.sip.transport)?;
+        let wanted = leg.srtp_over(leg.sip().transport)?;
         let local =
             if at == Socket::Next { leg.media.next_local() } else { leg.media.local.as_ref() };
         let media =
             media_at(&local?.clone(), leg.crypto_lines(at, agreed, wanted, &mut self.prng))?;
-        Some(LocalMedia { other_streams: lines_of(&leg.sip.refused_streams), ..media })
+        Some(LocalMedia { other_streams: lines_of(&leg.sip().refused_streams), ..media })
     }
 }
 
@@ -542,7 +545,8 @@ pub(crate) fn sip_transport(transport: LegTransport) -> Transport {
     match transport {
         LegTransport::Udp => Transport::Udp,
         LegTransport::Tcp => Transport::Tcp,
-        LegTransport::Tls => Transport::Tls,
+        // Nothing is sent to a browser by SIP. If it were, it would not go in clear.
+        LegTransport::Tls | LegTransport::Line => Transport::Tls,
     }
 }
 

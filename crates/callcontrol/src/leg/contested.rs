@@ -69,26 +69,30 @@ impl Leg {
 
     /// False while a BYE could end a call of the other side.
     pub(crate) fn may_be_hung_up(&self) -> bool {
-        !self.is_in_doubt() || self.is_heard() || self.sip.has_accepted_us
+        !self.is_in_doubt()
+            || self.is_heard()
+            || self.as_sip().is_some_and(|sip| sip.has_accepted_us)
     }
 
     /// Until when the other side's re-INVITE must be reckoned with, if the leg is adopted again now.
     pub(crate) fn late_offer_until(&self, now: Now) -> Option<Instant> {
-        self.contested().map(|_| now.instant + LATE_OFFER_WITHIN).or(self.sip.late_offer_until)
+        self.contested()
+            .map(|_| now.instant + LATE_OFFER_WITHIN)
+            .or(self.as_sip()?.late_offer_until)
     }
 
     /// True once after a contest, for a peer whose audio is missing. The other side's last re-INVITE may have come after
     /// ours, and a peer that checks no CSeq follows it.
     pub(super) fn needs_our_offer_again(&mut self, now: Now) -> bool {
         self.contested().is_none()
-            && self.sip.late_offer_until.take().is_some_and(|until| now.instant < until)
+            && self.sip_mut().late_offer_until.take().is_some_and(|until| now.instant < until)
     }
 
     /// The numbers that a report reserves. A site whose relay the leg has left may be cut off, and not hear of that. Its
     /// OPTIONS would then raise the peer's CSeq above ours, and the peer would refuse our BYE. Its answer to a re-INVITE
     /// would do the same to the SDP version.
     pub(super) fn numbers_to_reserve(&self) -> Option<Reserved> {
-        let ahead = Reserved::ahead(&self.sip, self.sip.dialog.as_ref()?);
+        let ahead = Reserved::ahead(self.as_sip()?, self.dialog()?);
         let has_left = self.view.as_ref().is_some_and(|view| {
             view.may_be_kept_alone
                 && view.relay.as_ref().is_some_and(|relay| relay.id != self.media.relay.id)
@@ -177,7 +181,7 @@ impl Core {
     pub(crate) fn stop_ringing(&mut self, now: Now, leg: &mut Leg) {
         match &mut leg.stage {
             Stage::Inviting(invite) => self.cancel_others(now, invite, CancelledFor::Ended),
-            Stage::Preparing | Stage::Ending(Ending::Cancelling(_)) => {}
+            Stage::Offered | Stage::Preparing | Stage::Ending(Ending::Cancelling(_)) => {}
             _ => return,
         }
         self.orphan_invite(now, leg);
@@ -206,7 +210,7 @@ impl Core {
     /// to the majority.
     pub(crate) fn contested_is_silent(&mut self, leg: &mut Leg) {
         if leg.contested() == Some(Contested::Heard) && leg.is_callers() && !leg.is_heard() {
-            leg.sip.is_reported_silent = true;
+            leg.is_reported_silent = true;
             self.tell(leg, Fact::Silent);
         }
     }
@@ -223,8 +227,10 @@ impl Core {
         let is_apart = if leg.is_local() { !self.may_act(now) } else { !leg.may_be_moved() };
         let is_refused =
             is_apart && !leg.is_heard() && status == Some(StatusCode::SERVER_INTERNAL_ERROR);
-        leg.sip.refused_since = is_refused.then(|| leg.sip.refused_since.unwrap_or(now.instant));
-        if leg.sip.refused_since.is_some_and(|since| now.instant - since >= PEER_PROBE_EVERY / 2) {
+        leg.sip_mut().refused_since =
+            is_refused.then(|| leg.sip().refused_since.unwrap_or(now.instant));
+        if leg.sip().refused_since.is_some_and(|since| now.instant - since >= PEER_PROBE_EVERY / 2)
+        {
             if leg.is_local() {
                 leg.ownership = super::Ownership::Lost;
             } else {

@@ -90,7 +90,7 @@ impl Leg {
     pub(crate) fn turn_to_invited(&mut self) -> bool {
         let invite = self.trunk_invite();
         match invite.and_then(|invite| Some((record::socket(&invite.peer)?, invite.transport))) {
-            Some(route) => (self.sip.peer, self.sip.transport) = route,
+            Some(route) => (self.sip_mut().peer, self.sip_mut().transport) = route,
             None => return self.trunk_name().is_none(),
         }
         true
@@ -307,14 +307,14 @@ impl Core {
         }
         if let Some(dials) = response.and_then(|it| self.corrected_invite(leg, it)) {
             // If the call fails where it was sent, this address would only send it there again.
-            if record::socket(&dials.invite.peer) != Some(leg.sip.peer) {
-                failed.push((trunk, Some(leg.sip.peer)));
+            if record::socket(&dials.invite.peer) != Some(leg.sip().peer) {
+                failed.push((trunk, Some(leg.sip().peer)));
             }
             let (step, credentials) = (DialState::Logging, Headers::new());
             self.log_invite(leg, Dialling { dials, step, credentials, failed });
             return true;
         }
-        let at = leg.sip.peer;
+        let at = leg.sip().peer;
         let how = response.map_or("no answer".to_owned(), |it| it.status.code().to_string());
         if leg.calls_for_help() && !is_server_failure(response) {
             failed.push((trunk, Some(at)));
@@ -340,9 +340,9 @@ impl Core {
         if response.status == StatusCode::SESSION_INTERVAL_TOO_SMALL {
             let longer = session_timer::after_too_small(
                 response,
-                &leg.sip.timer_policy.unwrap_or_default(),
+                &leg.sip().timer_policy.unwrap_or_default(),
             )?;
-            leg.sip.timer_policy = Some(longer);
+            leg.sip_mut().timer_policy = Some(longer);
         } else if matches!(response.status.code(), 300..=302) {
             let (to, at) = self.redirected_to(leg, response)?;
             (dials.invite.to, dials.invite.peer) = (to, record::endpoint(at));
@@ -362,7 +362,8 @@ impl Core {
             let Uri::Sip(mut sip) = contact.uri else { return None };
             sip.headers = None;
             let is_domain = asked.as_sip().is_some_and(|asked| asked.host == sip.host);
-            let here = SocketAddr::new(leg.sip.peer.ip(), sip.port.unwrap_or(leg.sip.peer.port()));
+            let here =
+                SocketAddr::new(leg.sip().peer.ip(), sip.port.unwrap_or(leg.sip().peer.port()));
             let uri = Uri::Sip(sip);
             let at = address_of(&uri).or(is_domain.then_some(here))?;
             let to = uri.expose();
@@ -370,7 +371,7 @@ impl Core {
                 && to.len() <= DIALOG_TEXT_LEN_MAX
                 && line.networks.iter().any(|network| network.contains(at.ip()))
                 && !dialling.failed.contains(&(dialling.dials.trunk.clone(), Some(at)))
-                && (at != leg.sip.peer || to != dialling.dials.invite.to);
+                && (at != leg.sip().peer || to != dialling.dials.invite.to);
             fits.then_some((to, at))
         })
     }
@@ -422,13 +423,13 @@ impl Core {
         if !is_challenge(response.status) || !self.authorize(&trunk, &mut request, response) {
             return false;
         }
-        let dialog = leg.sip.dialog.as_mut();
+        let dialog = leg.sip_mut().dialog.as_mut();
         let next = dialog.map(|it| it.request(request.method.clone(), RequestParts::default()));
         let Some(Ok(next)) = next else { return false };
         request.cseq = next.cseq;
         let sent = self.sip.send_request(now.instant, request, &hop_of(self, leg), leg.owner);
         let Ok(again) = sent.map_err(|error| self.unexpected(leg.id, error)) else { return false };
-        match (&mut leg.stage, &mut leg.sip.reinvite) {
+        match (&mut leg.stage, &mut leg.signalling.sip_mut().reinvite) {
             (Stage::Ending(Ending::Bye(bye)), _) if *bye == client_tx => *bye = again,
             (_, Some(reinvite)) if reinvite.client_tx == client_tx => reinvite.client_tx = again,
             _ => {}
@@ -449,7 +450,7 @@ impl TrunkSide {
 /// What has failed if the current address fails too.
 fn failed_here(leg: &Leg) -> Option<Vec<(Name, Option<SocketAddr>)>> {
     let dialling = leg.trunk.dialling.as_ref()?;
-    let here = (dialling.dials.trunk.clone(), Some(leg.sip.peer));
+    let here = (dialling.dials.trunk.clone(), Some(leg.sip().peer));
     Some(dialling.failed.iter().cloned().chain([here]).collect())
 }
 

@@ -43,7 +43,7 @@ impl Core {
         let is_reliable = [HeaderName::Require, HeaderName::Supported]
             .iter()
             .any(|name| headers.lists(name, "100rel"));
-        let agreed = leg.sip.agreed.clone();
+        let agreed = leg.sip().agreed.clone();
         // Only a reliable response can carry an offer. Without one the carrier plays its own ring tone.
         let has_audio = agreed.is_some() || is_reliable;
         let status = if has_audio { StatusCode::SESSION_PROGRESS } else { StatusCode::RINGING };
@@ -60,7 +60,7 @@ impl Core {
         passing::answer_session_id(&mut progress.headers, &pending.request);
         if has_audio {
             progress = progress.with_body(SDP, ok.response.body);
-            leg.sip.stated = leg.media.local.clone();
+            leg.sip_mut().stated = leg.media.local.clone();
             // A network that sends this header may block early audio that is not announced (RFC 5009).
             let name = HeaderName::Other(SipText::from_static("P-Early-Media"));
             if pending.request.headers.has(&name) {
@@ -150,7 +150,7 @@ impl Core {
                     return self.refuse_early(now, leg, status, LegEnd::Failed);
                 };
                 leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-                leg.sip.agreed = Some(agreed);
+                leg.sip_mut().agreed = Some(agreed);
                 self.tell(leg, Fact::Report);
             }
         }
@@ -172,9 +172,9 @@ impl Core {
             return self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
         }
         // The 200 to the INVITE settles the session timer.
-        let timer = leg.sip.timer;
+        let timer = leg.sip().timer;
         self.peer_changes(now, leg, server_tx, request, to_tag);
-        leg.sip.timer = timer;
+        leg.sip_mut().timer = timer;
     }
 
     /// Sends the 200 once an agent has answered or a flow has the caller, and the carrier has acknowledged our 183.
@@ -185,7 +185,7 @@ impl Core {
             return;
         }
         let Stage::Early(early) = std::mem::replace(&mut leg.stage, Stage::Over) else { return };
-        let (agreed, stated) = (leg.sip.agreed.clone(), leg.sip.stated.clone());
+        let (agreed, stated) = (leg.sip().agreed.clone(), leg.sip().stated.clone());
         let Pending { server_tx, request, .. } = &early.pending;
         let Some(mut ok) = self.ok(now, leg, *server_tx, request, agreed.as_ref()) else {
             // The relay has no socket now. Its reply brings us here again.
@@ -202,12 +202,12 @@ impl Core {
         self.sip.own_server_transaction(*server_tx, leg.owner);
         self.clear_timer(leg.id, TimerKind::Progress);
         leg.stage = Stage::Established;
-        if let Some(dialog) = leg.sip.dialog.as_mut() {
+        if let Some(dialog) = leg.sip_mut().dialog.as_mut() {
             dialog.confirm();
         }
         self.send_ok(now, leg, ok);
         // The carrier goes by our first SDP. If the socket has changed since, a re-INVITE follows the ACK.
-        leg.sip.stated = stated.or(leg.sip.stated.take());
+        leg.sip_mut().stated = stated.or(leg.sip_mut().stated.take());
         self.tell(leg, Fact::Report);
     }
 

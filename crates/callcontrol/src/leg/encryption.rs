@@ -237,7 +237,7 @@ impl Leg {
     /// The peer has refused an offer. True when another one without keys may follow, as some peers refuse keys under the
     /// plain profile.
     pub(super) fn may_offer_without_keys(&mut self) -> bool {
-        let was_optional = self.srtp_over(self.sip.transport) == Some(Srtp::Optional);
+        let was_optional = self.srtp_over(self.sip().transport) == Some(Srtp::Optional);
         self.media.encryption.are_keys_refused |= was_optional;
         was_optional
     }

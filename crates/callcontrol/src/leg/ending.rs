@@ -8,7 +8,7 @@ use tandem_sip::{
 };
 
 use super::{
-    CancelledFor, Ending, Heard, Leg, Stage, TimerKind,
+    CancelledFor, Ending, Heard, Kind, Leg, Stage, TimerKind,
     facts::Fact,
     ring::{cseqs_after, hop_of},
 };
@@ -23,7 +23,7 @@ impl Core {
     pub(crate) fn end(&mut self, now: Now, leg: &mut Leg, cause: EndCause) {
         match &leg.stage {
             // Nothing was sent yet.
-            Stage::Preparing => self.ended(leg, LegEnd::Done),
+            Stage::Offered | Stage::Preparing => self.ended(leg, LegEnd::Done),
             Stage::Inviting(_) => {
                 let why = match cause {
                     EndCause::NotAnswered => CancelledFor::NotAnswered,
@@ -35,12 +35,15 @@ impl Core {
             Stage::Established => {
                 // RFC 3261 section 15: no BYE before our 2xx is acknowledged. Also wait for the log's
                 // decision on an answer, which may still be accepted.
-                if leg.sip.ok.is_none()
+                if leg.as_sip().is_none_or(|sip| sip.ok.is_none())
                     && leg.is_judged()
                     && !leg.is_given_away()
                     && self.has_listened(now, leg)
                     && self.has_played_end_tone(now, leg, cause)
                 {
+                    if leg.is_in_browser() {
+                        return self.ended(leg, LegEnd::Done);
+                    }
                     // A phone behind a NAT may have turned to another node during the call.
                     self.await_peer(now, leg);
                     self.say_bye(now, leg, &[reason(cause)]);
@@ -78,6 +81,9 @@ impl Core {
     /// Ends a leg on our own initiative, because the peer is gone or broke the protocol.
     pub(crate) fn hang_up(&mut self, now: Now, leg: &mut Leg, how: LegEnd) {
         if leg.is_established() && !leg.is_given_away() {
+            if leg.is_in_browser() {
+                return self.ended(leg, how);
+            }
             // Report to the log at once, without waiting for the response to this BYE.
             self.send_in_dialog(now, leg, Method::Bye, RequestParts::default());
             if how == LegEnd::PeerSilent {
@@ -85,6 +91,20 @@ impl Core {
             }
             self.ended(leg, how);
         }
+    }
+
+    /// The peer of an established leg has hung up.
+    pub(crate) fn peer_has_hung_up(&mut self, now: Now, leg: &mut Leg) {
+        let is_agent = matches!(leg.kind, Kind::Agent(_));
+        // The agent has not heard the caller yet, so the caller keeps waiting. The log may already have
+        // accepted the answer without this node knowing, because its replica lags behind the reply.
+        if !leg.is_judged() || leg.is_to_ring() {
+            return self.ended(leg, if is_agent { LegEnd::HeardNobody } else { LegEnd::PeerGone });
+        }
+        if leg.has_asked_for_transfer(now) || is_agent && !leg.is_internal() && leg.is_unbridged() {
+            return self.ended(leg, LegEnd::HeardNobody);
+        }
+        self.end_behind_last_word(now, leg);
     }
 
     /// Sends a BYE; the leg is over when it is answered.
@@ -118,7 +138,9 @@ impl Core {
         }
         let media_ended = matches!(leg.stage, Stage::Ending(Ending::Bye(_)));
         leg.stage = Stage::Over;
-        leg.sip.ok = None;
+        if let Some(sip) = leg.signalling.as_sip_mut() {
+            sip.ok = None;
+        }
         self.end_takeover(leg);
         for kind in TimerKind::ALL {
             if kind != TimerKind::Fact {
@@ -219,7 +241,7 @@ impl Core {
         invite.cseq.number = response.cseq.number;
         let hop = hop_of(self, leg);
         if let Some(ack) = self.end_stray(now, &invite, &hop, response) {
-            leg.sip.acks.keep(response, &ack);
+            leg.sip_mut().acks.keep(response, &ack);
         }
     }
 

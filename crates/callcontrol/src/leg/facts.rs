@@ -82,10 +82,10 @@ pub(crate) struct Telling {
 impl Leg {
     /// Makes the numbers up to these usable.
     pub(crate) fn reserve(&mut self, reserved: Reserved) {
-        if let Some(dialog) = self.sip.dialog.as_mut() {
+        if let Some(dialog) = self.sip_mut().dialog.as_mut() {
             dialog.reserve(reserved.cseq);
         }
-        record::reserve_versions(&mut self.sip.description, reserved.sdp_version);
+        record::reserve_versions(&mut self.sip_mut().description, reserved.sdp_version);
     }
 }
 
@@ -159,10 +159,10 @@ impl Core {
             Fact::Ringing => {
                 let dialog = match &leg.stage {
                     Stage::Inviting(invite) => invite.rang.as_ref()?,
-                    Stage::Established => leg.sip.dialog.as_ref()?,
+                    Stage::Established => leg.sip().dialog.as_ref()?,
                     _ => return None,
                 };
-                let dialog = record::dialog(leg, dialog, Reserved::now(&leg.sip, dialog));
+                let dialog = record::dialog(leg, dialog, Reserved::now(leg.sip(), dialog));
                 Command::LegRinging(LegFact { leg: id, epoch, fact: Ringing { dialog } })
             }
             Fact::Answered { ring_ms } => {
@@ -196,7 +196,7 @@ impl Core {
             Fact::Streams => Command::LegStreams(LegFact {
                 leg: id,
                 epoch,
-                fact: leg.sip.refused_streams.clone(),
+                fact: leg.sip().refused_streams.clone(),
             }),
             Fact::Returns(fact) => Command::LegReturns(LegFact { leg: id, epoch, fact }),
             Fact::Visits => {
@@ -204,7 +204,7 @@ impl Core {
             }
             Fact::GivenAway => Command::HandOverLeg(LegFact { leg: id, epoch, fact: () }),
             Fact::SentHome => Command::SendLegHome(LegFact { leg: id, epoch, fact: () }),
-            Fact::Silent if !leg.sip.is_reported_silent => return None,
+            Fact::Silent if !leg.is_reported_silent => return None,
             Fact::Silent => Command::LegSilent(LegFact { leg: id, epoch, fact: () }),
             Fact::Ended(how) => Command::LegEnded(LegFact { leg: id, epoch, fact: how }),
             Fact::Dials => {
@@ -335,8 +335,8 @@ impl Core {
 
     /// Reserves more numbers before the current ones run out.
     pub(crate) fn reserve_ahead(&mut self, leg: &mut Leg) {
-        let Some(dialog) = leg.sip.dialog.as_ref() else { return };
-        if Reserved::ahead(&leg.sip, dialog) != Reserved::now(&leg.sip, dialog) {
+        let Some(dialog) = leg.sip().dialog.as_ref() else { return };
+        if Reserved::ahead(leg.sip(), dialog) != Reserved::now(leg.sip(), dialog) {
             self.tell(leg, Fact::Report);
         }
     }
@@ -344,9 +344,9 @@ impl Core {
 
 /// Reports the current dialog and media, with these ends of the reserved blocks.
 fn report(leg: &Leg, ahead: Option<Reserved>) -> Report {
-    let dialog = leg.sip.dialog.as_ref().zip(ahead);
-    let dialog = dialog.map(|(standing, ahead)| record::dialog(leg, standing, ahead));
-    Report { dialog, media: record::media(&leg.media) }
+    let dialog =
+        leg.dialog().zip(ahead).map(|(standing, ahead)| record::dialog(leg, standing, ahead));
+    Report { dialog: dialog.or_else(|| leg.record_of_line()), media: record::media(&leg.media) }
 }
 
 /// True for facts after which the log removes the leg.

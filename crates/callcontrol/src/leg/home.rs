@@ -57,9 +57,9 @@ impl AwaitingLeg {
 impl Core {
     /// Begins to wait until the peer shows that it admits this node.
     pub(crate) fn await_peer(&mut self, now: Now, leg: &mut Leg) {
-        leg.sip.standing = Standing::Unanswered;
+        leg.sip_mut().standing = Standing::Unanswered;
         let home = leg.view.as_ref().and_then(|view| view.home.as_ref());
-        leg.sip.admits_no_other =
+        leg.sip_mut().admits_no_other =
             self.duty != Duty::Serving && home.is_some_and(|home| home.node == self.settings.node);
         self.set_timer(leg.id, TimerKind::Unanswered, now.instant + PEER_ANSWERS_WITHIN);
     }
@@ -80,12 +80,13 @@ impl Core {
             LegState::Gone { .. } => None,
         };
         let is_elsewhere = home.is_some_and(|home| home != self.settings.node);
-        if home.is_some() && !is_elsewhere && leg.sip.standing == Standing::NotAccepted {
+        if home.is_some() && !is_elsewhere && leg.sip().standing == Standing::NotAccepted {
             // The peer refuses re-INVITEs, and has its leg where it wants it.
-            leg.sip.standing = Standing::Known;
+            leg.sip_mut().standing = Standing::Known;
         }
         // A peer that is answering a re-INVITE hangs up if nobody acknowledges its 2xx (RFC 3261 section 13.3.1.4).
-        let is_answering = leg.sip.standing == Standing::NotAccepted && leg.sip.reinvite.is_some();
+        let is_answering =
+            leg.sip().standing == Standing::NotAccepted && leg.sip().reinvite.is_some();
         if is_elsewhere
             && !is_answering
             && may_go_home(leg)
@@ -184,11 +185,12 @@ impl CallControl {
 
 fn may_go_home(leg: &Leg) -> bool {
     match leg.stage {
-        Stage::Established | Stage::Ending(Ending::Bye(_)) => leg.sip.standing != Standing::Known,
-        Stage::Ending(Ending::Foreign { .. }) => leg.sip.standing == Standing::Unanswered,
+        Stage::Established | Stage::Ending(Ending::Bye(_)) => leg.sip().standing != Standing::Known,
+        Stage::Ending(Ending::Foreign { .. }) => leg.sip().standing == Standing::Unanswered,
         Stage::Allocating(_)
         | Stage::Admitting(_)
         | Stage::Early(_)
+        | Stage::Offered
         | Stage::Preparing
         | Stage::Inviting(_)
         | Stage::Ending(Ending::Cancelling(_))

@@ -12,8 +12,7 @@ use tandem_sip::{
 };
 
 use super::{
-    Kind, Leg, Stage, TimerKind, admission::read_offer, encryption::Socket, facts::Fact,
-    home::Standing,
+    Leg, Stage, TimerKind, admission::read_offer, encryption::Socket, facts::Fact, home::Standing,
 };
 use crate::{
     core::Core,
@@ -32,16 +31,16 @@ impl Core {
         source: &Flow,
         to_tag: &SipText,
     ) {
-        if leg.sip.is_in_clear(source) {
+        if leg.sip().is_in_clear(source) {
             return self.answer(now, server_tx, StatusCode::FORBIDDEN);
         }
         self.sip.own_server_transaction(server_tx, leg.owner);
-        let in_order = leg.sip.dialog.as_mut().map(|dialog| dialog.receive(request));
+        let in_order = leg.sip_mut().dialog.as_mut().map(|dialog| dialog.receive(request));
         if matches!(in_order, Some(Err(_))) {
             // RFC 3261 section 12.2.2.
             return self.answer(now, server_tx, StatusCode::SERVER_INTERNAL_ERROR);
         }
-        leg.sip.standing = Standing::Known;
+        leg.sip_mut().standing = Standing::Known;
         self.phone_is_heard(leg);
         self.take_source(now, leg, source, contact_address(request));
         match request.method {
@@ -85,17 +84,7 @@ impl Core {
             Stage::Allocating(_) | Stage::Admitting(_) | Stage::Early(_) => {
                 self.caller_cancels(now, leg)
             }
-            // The agent has not heard the caller yet, so the caller keeps waiting. The log may already have
-            // accepted the answer without this node knowing, because its replica lags behind the reply.
-            _ if !leg.is_judged() || leg.is_to_ring() => {
-                let is_agent = matches!(leg.kind, Kind::Agent(_));
-                self.ended(leg, if is_agent { LegEnd::HeardNobody } else { LegEnd::PeerGone });
-            }
-            _ if leg.has_asked_for_transfer(now) => self.ended(leg, LegEnd::HeardNobody),
-            _ if matches!(leg.kind, Kind::Agent(_)) && !leg.is_internal() && leg.is_unbridged() => {
-                self.ended(leg, LegEnd::HeardNobody);
-            }
-            _ => self.end_behind_last_word(now, leg),
+            _ => self.peer_has_hung_up(now, leg),
         }
     }
 
@@ -123,8 +112,8 @@ impl Core {
         if leg.is_with_rescuers() && agreed.as_ref().is_some_and(holds) {
             return self.answer(now, server_tx, StatusCode::NOT_ACCEPTABLE_HERE);
         }
-        let before = leg.sip.timer;
-        leg.sip.timer = timer.or(before);
+        let before = leg.sip().timer;
+        leg.sip_mut().timer = timer.or(before);
         let done = if request.method == Method::Invite {
             self.accept_reinvite(now, leg, server_tx, request, agreed.as_ref())
         } else {
@@ -132,16 +121,16 @@ impl Core {
         };
         if !done {
             // No description can be written now: no socket, or no reserved version.
-            leg.sip.timer = before;
+            leg.sip_mut().timer = before;
             self.reserve_ahead(leg);
             return self.answer(now, server_tx, StatusCode::SERVER_INTERNAL_ERROR);
         }
         if let Some(agreed) = agreed {
             leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-            leg.sip.agreed = Some(agreed);
+            leg.sip_mut().agreed = Some(agreed);
         }
         self.take_target(leg, request);
-        leg.sip.refreshed = now.instant;
+        leg.sip_mut().refreshed = now.instant;
         self.start_session_timer(leg);
         self.sync_media(leg);
         self.tell(leg, Fact::Report);
@@ -163,8 +152,8 @@ impl Core {
             _ => IncomingOffer::Reinvite,
         };
         // Our own offer in a 200 waits for its answer in the ACK.
-        let offered = leg.sip.ok.as_ref().is_some_and(|ok| ok.offered.is_some());
-        match leg.sip.glare.judge(kind, &mut self.prng) {
+        let offered = leg.sip().ok.as_ref().is_some_and(|ok| ok.offered.is_some());
+        match leg.sip().glare.judge(kind, &mut self.prng) {
             GlareVerdict::Proceed => return true,
             GlareVerdict::ServerError { .. } if offered => {
                 self.answer(now, server_tx, StatusCode::REQUEST_PENDING);
@@ -193,7 +182,7 @@ impl Core {
         agreed: Option<&Negotiated>,
     ) -> bool {
         // The peer sent no offer, so ours repeats the current session.
-        let held = leg.sip.agreed.clone();
+        let held = leg.sip().agreed.clone();
         let Some(ok) = self.ok(now, leg, server_tx, request, agreed.or(held.as_ref())) else {
             return false;
         };
@@ -213,16 +202,16 @@ impl Core {
         let mut response = Self::describe_us(response);
         let contact = self.contact(leg);
         response.headers.push_address(HeaderName::Contact, &contact);
-        if let Some(timer) = &leg.sip.timer {
+        if let Some(timer) = &leg.sip().timer {
             session_timer::accept(&mut response, request, timer);
         }
         if let Some(agreed) = agreed {
             let local = self.local_media(leg, Socket::Present, Some(agreed));
             let written =
-                local.and_then(|local| answer(agreed, &local, &mut leg.sip.description).ok());
+                local.and_then(|local| answer(agreed, &local, &mut leg.sip_mut().description).ok());
             let Some(body) = written else { return false };
             response = response.with_body(SDP, body);
-            leg.sip.stated = leg.media.local.clone();
+            leg.sip_mut().stated = leg.media.local.clone();
         }
         self.respond(now, server_tx, &response);
         true
@@ -231,9 +220,11 @@ impl Core {
     /// Handles the ACK to our 2xx.
     pub(crate) fn acknowledged(&mut self, now: Now, leg: &mut Leg, ack: &Request) {
         let number = ack.cseq.number;
-        let Some(ok) = leg.sip.ok.take_if(|ok| ok.response.cseq.number == number) else { return };
+        let Some(ok) = leg.sip_mut().ok.take_if(|ok| ok.response.cseq.number == number) else {
+            return;
+        };
         self.clear_timer(leg.id, TimerKind::Ok);
-        leg.sip.glare.theirs_ended();
+        leg.sip_mut().glare.theirs_ended();
         if let Some(offered) = &ok.offered {
             let answered = match described(&ack.headers, &ack.body) {
                 Described::Session(answer) => {
@@ -248,7 +239,7 @@ impl Core {
             match answered {
                 Some(agreed) => {
                     leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-                    leg.sip.agreed = Some(agreed);
+                    leg.sip_mut().agreed = Some(agreed);
                     self.sync_media(leg);
                     self.tell(leg, Fact::Report);
                 }
@@ -267,25 +258,25 @@ impl Core {
 
     /// Retransmits an unacknowledged 2xx.
     pub(crate) fn ok_again(&mut self, now: Now, leg: &mut Leg) {
-        let Some(mut ok) = leg.sip.ok.take() else { return };
+        let Some(mut ok) = leg.sip_mut().ok.take() else { return };
         match ok.again.handle_timeout(now.instant) {
             OkStep::Wait => {}
             OkStep::SendAgain => self.respond(now, ok.server_tx, &ok.response),
             OkStep::GiveUp => {
-                leg.sip.glare.theirs_ended();
+                leg.sip_mut().glare.theirs_ended();
                 // RFC 3261 section 13.3.1.4: the dialog is confirmed, but the session must end.
                 self.hang_up(now, leg, LegEnd::Failed);
                 return;
             }
         }
         self.set_timer(leg.id, TimerKind::Ok, ok.again.poll_timeout());
-        leg.sip.ok = Some(ok);
+        leg.sip_mut().ok = Some(ok);
     }
 
     /// Starts our pending exchange after the peer's has ended.
     fn go_on(&mut self, now: Now, leg: &mut Leg) {
         let again = leg.takeover.as_ref().is_some_and(|t| t.step == super::TakeoverStep::Again);
-        if again && leg.sip.wanted == Some(super::ReinviteReason::Takeover) {
+        if again && leg.sip().wanted == Some(super::ReinviteReason::Takeover) {
             self.ask_peer(now, leg);
         } else {
             self.next_exchange(now, leg);

@@ -31,7 +31,8 @@ impl Stay {
     pub(crate) fn of(now: Now, leg: &Leg) -> Option<Self> {
         let until = now.instant + Duration::from_millis(leg.view.as_ref()?.stay?.0);
         // A refresh that is ours needs a relay to name.
-        let until = match leg.sip.timer.map(|timer| timer.due(now.instant)) {
+        let until = match leg.as_sip().and_then(|sip| sip.timer).map(|timer| timer.due(now.instant))
+        {
             Some(TimerDue::Refresh(at)) => until.min(at),
             Some(TimerDue::EndCall(_)) | None => until,
         };
@@ -66,12 +67,14 @@ impl Leg {
 impl Core {
     /// True when a leg whose relay has just failed to answer stays there. Its peer is then asked whether the call stands.
     pub(crate) fn stays_on_relay(&mut self, now: Now, leg: &mut Leg) -> bool {
-        let is_asked = leg.sip.probe.is_some();
+        // A browser reads in the log that its call is being taken over, and speaks up by itself.
+        let may_ask = leg.as_sip().is_some_and(|sip| sip.probe.is_none());
         let Some(stay) = current_stay(now, leg) else { return false };
-        if !is_asked && stay.next_probe <= now.instant {
-            stay.first_probe.get_or_insert(now.instant);
+        stay.first_probe.get_or_insert(now.instant);
+        if may_ask && stay.next_probe <= now.instant {
             let question = self.send_in_dialog(now, leg, Method::Options, RequestParts::default());
-            leg.sip.probe = question.map(|client_tx| PeerProbe { client_tx, asked: now.instant });
+            leg.sip_mut().probe =
+                question.map(|client_tx| PeerProbe { client_tx, asked: now.instant });
         }
         true
     }

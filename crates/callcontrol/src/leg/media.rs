@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, net::SocketAddr, sync::Arc};
 
 use tandem_cluster::{
-    calls::leg::{Codec, EndCause, Endpoint, LegPhase, MediaDirection},
+    calls::leg::{Codec, EndCause, Endpoint, Leg as Row, LegPhase, MediaDirection},
     command::LegEnd,
     hearing::is_deaf,
     ids::LegEpoch,
@@ -120,7 +120,8 @@ impl Core {
     /// Tells the relay what the session should be, if that has changed.
     pub(crate) fn sync_media(&mut self, leg: &mut Leg) {
         let over = matches!(leg.stage, Stage::Over | Stage::Ending(_));
-        if over || leg.media.asking.is_some() {
+        let lacks_line = leg.line().is_some_and(|line| !line.is_in_use);
+        if over || lacks_line || leg.media.asking.is_some() {
             return;
         }
         self.report_other_streams(leg);
@@ -143,6 +144,9 @@ impl Core {
         leg.media.told = None;
         // Ignore the reply to a request in flight; the session ends anyway.
         leg.media.asking.take().map(|ticket| self.tickets.remove(&ticket));
+        if leg.is_in_browser() {
+            return self.remove_session_on_line(leg.media.relay.clone(), leg, None);
+        }
         self.remove_session(leg.media.relay.clone(), leg.id, leg.epoch);
     }
 
@@ -167,7 +171,8 @@ impl Core {
             MediaReply::IsEncrypted => {
                 self.unexpected(leg.id, "the relay refuses a description as invalid")
             }
-            MediaReply::Removed => {}
+            MediaReply::Removed | MediaReply::Measured(_) => {}
+            MediaReply::NoLine => self.line_is_lost(now, leg),
             // A lone site may have hung it up. No merge asks again for a leg that is ending, so its row would stay for ever.
             MediaReply::Fenced if leg.is_ending_in_the_log() => self.ended(leg, LegEnd::PeerSilent),
             // The relay has seen a higher epoch: another node acts for this leg.
@@ -182,7 +187,7 @@ impl Core {
             }
             MediaReply::Refused(why) => {
                 self.unexpected(leg.id, format_args!("the relay refuses: {why}"));
-                if matches!(leg.stage, Stage::Preparing) {
+                if matches!(leg.stage, Stage::Preparing) && !leg.is_in_browser() {
                     if !self.ask_callers_relay(now, leg) {
                         self.cannot_ring(leg);
                     }
@@ -227,6 +232,7 @@ impl Core {
         }
         match leg.stage {
             Stage::Allocating(_) => return self.admit(now, leg),
+            Stage::Preparing if leg.is_in_browser() => return self.line_is_ready(now, leg),
             Stage::Preparing => return self.invite(now, leg),
             Stage::Early(_) => self.answer_if_connected(now, leg),
             _ => {}
@@ -243,7 +249,12 @@ impl Core {
     fn media_changed(&mut self, leg: &mut Leg) {
         let row = leg.view.as_ref().map(|view| &view.leg);
         let known = row.filter(|row| row.phase == LegPhase::Active && leg.is_established());
-        if known.is_some_and(|row| row.media() != record::media(&leg.media)) {
+        // Two lines at one relay have the same media.
+        let is_on_another_line =
+            |row: &Row| leg.line().is_some_and(|line| row.line().as_ref() != Some(&line.name));
+        if known
+            .is_some_and(|row| row.media() != record::media(&leg.media) || is_on_another_line(row))
+        {
             self.tell(leg, Fact::Report);
         }
     }
@@ -256,6 +267,9 @@ impl Core {
         leg.media.failures += 1;
         leg.media.stream_is_silent(now);
         self.report_if_unbridged(leg);
+        if leg.is_in_browser() {
+            return self.relay_of_line_failed(now, leg);
+        }
         let own = leg.media.relay.id == self.home_relay().id;
         // The caller has not been answered yet.
         if matches!(leg.stage, Stage::Allocating(_)) {
@@ -294,6 +308,11 @@ impl Core {
         if is_lost && !self.stays_on_relay(now, leg) {
             return self.move_media(now, leg);
         }
+        self.retry_media(now, leg);
+    }
+
+    /// Asks the relay again after a pause that grows with its failures.
+    pub(super) fn retry_media(&mut self, now: Now, leg: &Leg) {
         let doublings = (leg.media.failures - 1).min(8);
         let wait = (MEDIA_AGAIN * 2_u32.pow(doublings)).min(MEDIA_AGAIN_MAX);
         self.set_timer(leg.id, TimerKind::Media, now.instant + wait);
@@ -322,6 +341,9 @@ impl Core {
 
     /// Moves the media of a leg to our own relay.
     pub(super) fn move_media(&mut self, now: Now, leg: &mut Leg) {
+        if leg.is_in_browser() {
+            return self.line_is_lost(now, leg);
+        }
         let from = self.change_relay(now, leg, self.home_relay());
         leg.media.unanswered = None;
         leg.give_up_stay();
@@ -332,7 +354,7 @@ impl Core {
         self.take_early_events(now, leg);
     }
 
-    fn change_relay(&mut self, now: Now, leg: &mut Leg, to: RelayRecord) -> RelayRecord {
+    pub(super) fn change_relay(&mut self, now: Now, leg: &mut Leg, to: RelayRecord) -> RelayRecord {
         // A successor that already has a session keeps it.
         if let Some(other) = self.forget_successor(leg).filter(|other| other.id != to.id) {
             self.remove_session(other, leg.id, leg.epoch);
@@ -341,8 +363,11 @@ impl Core {
         let from = std::mem::replace(&mut leg.media.relay, to.clone());
         self.note(Note::MediaMoved { leg: leg.id, from: from.id.clone(), to: to.id });
         // Wherever the peer sends, it is not to the new relay. So it is asked until it accepts.
-        if leg.is_established() && leg.sip.stated.is_none() {
-            leg.sip.stated = leg.media.local.take();
+        if leg.is_established()
+            && let Some(sip) = leg.signalling.as_sip_mut()
+            && sip.stated.is_none()
+        {
+            sip.stated = leg.media.local.take();
         }
         leg.media.local = None;
         leg.media.failures = 0;
@@ -364,6 +389,9 @@ impl Core {
         // the previous process.
         if leg.media.local.is_none() && leg.media.failures == 0 {
             return;
+        }
+        if leg.is_in_browser() {
+            return self.session_on_line_is_lost(now, leg, process.as_ref());
         }
         if self.replace_lost_relay(now, leg) {
             return;
@@ -404,7 +432,10 @@ impl Core {
                 self.note_source(leg, from.as_ref());
                 leg.media.audio = AudioState::Receiving;
                 leg.media.refused = None;
-                leg.sip.silent_since = None;
+                if let Some(sip) = leg.signalling.as_sip_mut() {
+                    sip.silent_since = None;
+                }
+                self.clear_timer(leg.id, TimerKind::Browser);
                 self.clear_timer(leg.id, TimerKind::PeerProbe);
                 self.phone_is_heard(leg);
                 self.tell_of_early_media(leg);
@@ -419,12 +450,17 @@ impl Core {
                 if leg.media.audio == AudioState::Receiving {
                     leg.media.audio = AudioState::Stopped { since: now.instant };
                 }
-                self.probe_peer(now, leg);
+                if leg.is_in_browser() {
+                    self.browser_is_silent(now, leg);
+                } else {
+                    self.probe_peer(now, leg);
+                }
             }
             MediaEvent::Gone => {
                 leg.media.falls_silent(now);
                 self.session_lost(now, leg, None);
             }
+            MediaEvent::LineGone(ref line) => self.line_has_closed(now, leg, line),
             MediaEvent::Refused { ref from } if is_of_a_rung_phone(leg, from) => {}
             MediaEvent::Refused { ref from } => {
                 if leg.media.refused.replace(from.clone()).is_none() {
@@ -477,7 +513,7 @@ impl Core {
         let trunk = match leg.kind {
             Kind::Agent(_) | Kind::FromPhone | Kind::FeatureCode | Kind::Emergency => None,
             Kind::Caller(trunk) => trunk,
-            Kind::ToTrunk(_) => self.settings.trunk_of(leg.sip.peer.ip()).map(|(trunk, _)| trunk),
+            Kind::ToTrunk(_) => self.settings.trunk_of(leg.sip().peer.ip()).map(|(trunk, _)| trunk),
         };
         let trunk = trunk.and_then(|trunk| self.settings.trunks.get(trunk.0));
         let networks = trunk.map(|trunk| Arc::clone(&trunk.networks)).unwrap_or_default();
@@ -511,7 +547,8 @@ fn wanted(leg: &Leg) -> SessionSpec {
         payload_type: media.payload_type,
         dtmf_payload_type: media.dtmf_payload_type,
         dtmf_payload_type_received: dtmf_received(leg),
-        packet_ms: leg.sip.agreed.as_ref().and_then(|agreed| agreed.ptime_ms),
+        packet_ms: leg.as_sip().and_then(|sip| sip.agreed.as_ref()?.ptime_ms),
+        line: leg.line().map(|line| line.name.clone()),
         direction: media.direction,
         origin: media.origin,
         source: source(leg, &media.relay.id),
@@ -534,7 +571,7 @@ fn dtmf_received(leg: &Leg) -> Option<u8> {
 /// and to trunks behind a NAT. Other trunks get audio at the address in their SDP.
 fn learn_from(leg: &Leg) -> Option<String> {
     let remote = leg.media.remote.as_ref();
-    let signalling = leg.sip.peer.ip();
+    let signalling = leg.as_sip()?.peer.ip();
     let is_outer = match leg.kind {
         Kind::Agent(_) | Kind::FromPhone | Kind::FeatureCode | Kind::Emergency => true,
         Kind::Caller(_) | Kind::ToTrunk(_) => remote
@@ -553,7 +590,7 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
     let listener = leg.view.as_ref().and_then(|view| view.sip.listener.as_ref());
     match (&leg.stage, listener) {
         // Audio passes only between legs that name each other. Our direction keeps it one-way.
-        (Stage::Inviting(_), Some(listener)) if leg.sip.agreed.is_some() => {
+        (Stage::Inviting(_), Some(listener)) if leg.sip().agreed.is_some() => {
             return peers(std::slice::from_ref(listener), at);
         }
         (Stage::Established | Stage::Early(_), _) => {}

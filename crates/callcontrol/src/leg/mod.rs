@@ -1,7 +1,7 @@
-//! One leg that this node owns: its replicated row and its SIP and media state.
+//! One leg that this node owns: its replicated row, its signalling and its media.
 //!
-//! This file, `sip_side`, `media_side` and `timer_kind` hold the data. The other files in this folder hold the logic, one
-//! per stage of a leg.
+//! This file, `signalling`, `sip_side`, `media_side` and `timer_kind` hold the data. The other files in this folder hold the
+//! logic, one per stage of a leg. `line/` has what differs for a browser.
 
 pub(crate) mod accept;
 pub(crate) mod admission;
@@ -17,6 +17,7 @@ pub(crate) mod home;
 pub(crate) mod in_dialog;
 pub(crate) mod isolation;
 pub(crate) mod keys;
+pub(crate) mod line;
 pub(crate) mod listening;
 pub(crate) mod media;
 mod media_side;
@@ -36,6 +37,7 @@ pub(crate) mod ring;
 pub(crate) mod ringing;
 mod screening;
 pub(crate) mod session_timer;
+mod signalling;
 mod sip_side;
 pub(crate) mod stream;
 pub(crate) mod successor;
@@ -82,6 +84,7 @@ use isolation::Stay;
 use keys::Keys;
 pub(crate) use media_side::{AudioState, MediaSide};
 use phone_calls::Dialled;
+pub(crate) use signalling::Signalling;
 pub(crate) use sip_side::{
     ConnectionState, HeldAck, OkSent, PeerProbe, Reach, Reinvite, ReinviteReason, SipSide,
 };
@@ -123,7 +126,7 @@ impl Kind {
     }
 }
 
-/// The SIP progress of a leg.
+/// How far a leg has come at its owner.
 #[derive(Debug)]
 pub(crate) enum Stage {
     /// Caller: waiting for a socket from the relay.
@@ -132,7 +135,9 @@ pub(crate) enum Stage {
     Admitting(Box<Pending>),
     /// Caller: in the queue with early media, until an agent answers.
     Early(Box<Early>),
-    /// Agent: waiting for a socket from the relay.
+    /// Agent: their browser rings. The leg has no session yet.
+    Offered,
+    /// Agent, or anybody in a browser: waiting for the relay to make the session.
     Preparing,
     /// Agent: the INVITE has been sent.
     Inviting(Box<Invite>),
@@ -300,10 +305,12 @@ pub(crate) struct Leg {
     /// The leg as the log knows it; `None` until the log has it.
     pub(crate) view: Option<LegView>,
     pub(crate) stage: Stage,
-    pub(crate) sip: SipSide,
+    pub(crate) signalling: Signalling,
     pub(crate) media: MediaSide,
     pub(crate) trunk: TrunkSide,
     pub(crate) takeover: Option<Takeover>,
+    /// True from our report that the peer is silent until it can be heard again.
+    pub(crate) is_reported_silent: bool,
     /// When the log last doubted the peer, as far as we have seen.
     pub(crate) doubted: Option<ClusterTime>,
     /// The latest such doubt for which we asked the peer.
@@ -352,7 +359,7 @@ impl Leg {
         epoch: LegEpoch,
         owner: Owner,
         kind: Kind,
-        sip: SipSide,
+        signalling: impl Into<Signalling>,
         media: MediaSide,
     ) -> Self {
         Self {
@@ -362,7 +369,8 @@ impl Leg {
             kind,
             view: None,
             stage: Stage::Over,
-            sip,
+            signalling: signalling.into(),
+            is_reported_silent: false,
             media,
             trunk: TrunkSide::default(),
             takeover: None,
@@ -422,7 +430,7 @@ impl Leg {
             return None;
         }
         let invited = row.invitation.as_ref()?;
-        Some(self.sip.other_contact.as_deref().unwrap_or(&invited.target.contact_uri))
+        Some(self.as_sip()?.other_contact.as_deref().unwrap_or(&invited.target.contact_uri))
     }
 
     /// True when the dialog is established and not ending.
@@ -461,8 +469,9 @@ impl Leg {
 
     /// True when the peer must be given a new socket for its audio.
     pub(crate) fn has_moved(&self) -> bool {
-        let next = self.media.next_local();
-        next.is_some() && self.sip.stated.is_some() && next != self.sip.stated.as_ref()
+        let (next, stated) =
+            (self.media.next_local(), self.as_sip().and_then(|sip| sip.stated.as_ref()));
+        next.is_some() && stated.is_some() && next != stated
     }
 
     /// True until the peer has answered the offer of the relay's new socket. Many phones and carriers drop
@@ -490,6 +499,7 @@ impl Leg {
 
     /// `None` when we do not know where the peer sends.
     fn accepted_socket(&self) -> Option<&Endpoint> {
-        self.sip.reinvite.as_ref().map_or(&self.sip.stated, |sent| &sent.stated_before).as_ref()
+        let sip = self.as_sip()?;
+        sip.reinvite.as_ref().map_or(&sip.stated, |sent| &sent.stated_before).as_ref()
     }
 }

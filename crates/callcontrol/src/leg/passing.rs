@@ -197,7 +197,7 @@ impl Core {
                     (is_too_early || line.trunk.pass_private) && shares_identities(line.trust())
                 }
                 None => {
-                    let own = self.settings.trunk_of(leg.sip.peer.ip());
+                    let own = self.settings.trunk_of(leg.sip().peer.ip());
                     own.is_some_and(|(_, trunk)| shares_identities(trunk.trust))
                 }
             };
@@ -254,9 +254,13 @@ impl Core {
 
     /// Begins a re-INVITE for a phone that has to learn who is on the line now.
     pub(crate) fn update_display(&mut self, now: Now, leg: &mut Leg) {
+        // A browser reads what it shows from the log.
+        if leg.is_in_browser() {
+            return;
+        }
         let is_outdated = leg.view.as_ref().is_some_and(|view| view.sip.connected.is_some());
-        if is_outdated && !leg.sip.has_named_caller && leg.sip.wanted.is_none() {
-            leg.sip.wanted = Some(ReinviteReason::Display);
+        if is_outdated && !leg.sip().has_named_caller && leg.sip().wanted.is_none() {
+            leg.sip_mut().wanted = Some(ReinviteReason::Display);
             self.next_exchange(now, leg);
         }
     }
@@ -270,7 +274,7 @@ impl Core {
                 HeaderName::PAssertedIdentity,
                 &self.address_of_caller(caller.expose(), Some(shown)),
             );
-            leg.sip.has_named_caller = true;
+            leg.sip_mut().has_named_caller = true;
         }
     }
 

@@ -250,7 +250,7 @@ impl Core {
     }
 
     pub(crate) fn code_refused(&mut self, now: Now, leg: &mut Leg, why: &str) {
-        self.note(Note::CodeRefused { from: leg.sip.peer, why: why.to_owned() });
+        self.note(Note::CodeRefused { from: leg.sip().peer, why: why.to_owned() });
         self.end_code(now, leg, Tone::Refused);
     }
 
@@ -269,7 +269,7 @@ impl Core {
         leg.asks.tone = None;
         match leg.kind {
             // RFC 3261 section 15: no BYE before the ACK.
-            Kind::FeatureCode if leg.sip.ok.is_some() => {
+            Kind::FeatureCode if leg.sip().ok.is_some() => {
                 self.set_timer(leg.id, TimerKind::Tone, now.instant + TONE_LASTS);
             }
             Kind::FeatureCode => self.hang_up(now, leg, LegEnd::Done),

@@ -126,11 +126,13 @@ impl Core {
         if response.body.is_empty() {
             return self.follow_early_media(now, leg, tag, &response.headers);
         }
-        if self.take_answer(now, leg, &offered, response)
-            && let Some(fork) = leg.trunk.provisionals.fork(tag)
-        {
+        if !self.take_answer(now, leg, &offered, response) {
+            return;
+        }
+        let agreed = leg.sip().agreed.clone();
+        if let Some(fork) = leg.trunk.provisionals.fork(tag) {
             fork.answer = Bytes::copy_from_slice(&response.body);
-            fork.agreed.clone_from(&leg.sip.agreed);
+            fork.agreed = agreed;
             self.listen_early(now, leg, &response.headers);
         }
     }
@@ -184,7 +186,7 @@ impl Core {
         }
         if let Some((agreed, fork)) = agreed.zip(leg.trunk.provisionals.fork(update.from.tag())) {
             leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-            (fork.agreed, leg.sip.agreed) = (Some(agreed.clone()), Some(agreed));
+            (fork.agreed, leg.sip_mut().agreed) = (Some(agreed.clone()), Some(agreed));
             self.listen_early(now, leg, &update.headers);
         } else {
             self.follow_early_media(now, leg, update.from.tag(), &update.headers);
@@ -204,7 +206,7 @@ impl Core {
             && let Some(agreed) = agreed
         {
             leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-            leg.sip.agreed = Some(agreed);
+            leg.sip_mut().agreed = Some(agreed);
             self.listen_early(now, leg, headers);
         }
     }
@@ -224,11 +226,11 @@ impl Core {
         parts.headers.push(HeaderName::RAck, SipText::copy_of(&rack).unwrap_or_default());
         let Ok(prack) = early.request(Method::Prack, parts) else { return };
         let named = address_of(early.next_hop()).filter(|at| {
-            leg.sip.reach == Reach::ByContact
-                && Reach::of_trunk(Some(*at), leg.sip.peer) == Reach::ByContact
+            leg.sip().reach == Reach::ByContact
+                && Reach::of_trunk(Some(*at), leg.sip().peer) == Reach::ByContact
         });
-        let peer = named.unwrap_or(leg.sip.peer);
-        let hop = self.hop(sip_transport(leg.sip.transport), peer, leg.sip.connection);
+        let peer = named.unwrap_or(leg.sip().peer);
+        let hop = self.hop(sip_transport(leg.sip().transport), peer, leg.sip().connection);
         let hop = Hop { passes_gate: leg.is_local(), ..for_trunk(hop, leg.trunk_name()) };
         self.send_next_prack(now, leg, prack, hop);
     }

@@ -21,7 +21,7 @@ use super::{Leg, MediaSide, SipSide};
 
 /// The dialog's record for the log, with these ends of the reserved blocks.
 pub(crate) fn dialog(leg: &Leg, dialog: &Dialog, reserved: Reserved) -> DialogRecord {
-    let (sip, record) = (&leg.sip, dialog.to_record());
+    let (sip, record) = (leg.sip(), dialog.to_record());
     let of_hops = if record.secure { Protection::SecuredHops } else { Protection::Plain };
     let origin = sip.description.origin();
     DialogRecord {
@@ -165,8 +165,11 @@ pub(crate) fn media(media: &MediaSide) -> Option<MediaRecord> {
 
 /// The record of a leg's dialog with what is reserved now, if it has a dialog.
 pub(crate) fn current_dialog(leg: &Leg) -> Option<DialogRecord> {
-    let standing = leg.sip.dialog.as_ref()?;
-    Some(dialog(leg, standing, Reserved::now(&leg.sip, standing)))
+    if leg.is_in_browser() {
+        return leg.record_of_line();
+    }
+    let standing = leg.sip().dialog.as_ref()?;
+    Some(dialog(leg, standing, Reserved::now(leg.sip(), standing)))
 }
 
 /// True when the log has the current dialog and media. Reservations and the peer's last CSeq may differ,

@@ -65,23 +65,23 @@ impl Core {
         if !leg.is_established() {
             return;
         }
-        if leg.sip.reinvite.is_some() || !leg.sip.glare.may_offer() || !leg.may_be_moved() {
+        if leg.sip().reinvite.is_some() || !leg.sip().glare.may_offer() || !leg.may_be_moved() {
             // It is sent when the current exchange ends, or when a lone site hears the caller again.
-            leg.sip.wanted = Some(why);
+            leg.sip_mut().wanted = Some(why);
             return;
         }
         match self.send_reinvite(now, leg, why) {
             Some(sent) => {
                 self.clear_timer(leg.id, TimerKind::Reinvite);
-                leg.sip.wanted = None;
-                leg.sip.not_before = None;
-                leg.sip.stated = leg.media.next_local().cloned();
-                leg.sip.glare.ours_began();
-                leg.sip.reinvite = Some(Box::new(sent));
+                leg.sip_mut().wanted = None;
+                leg.sip_mut().not_before = None;
+                leg.sip_mut().stated = leg.media.next_local().cloned();
+                leg.sip_mut().glare.ours_began();
+                leg.sip_mut().reinvite = Some(Box::new(sent));
             }
             // No socket or reserved numbers yet. Their arrival or the timer retries.
             None => {
-                leg.sip.wanted = Some(why);
+                leg.sip_mut().wanted = Some(why);
                 self.set_timer(leg.id, TimerKind::Reinvite, now.instant + REINVITE_AGAIN);
             }
         }
@@ -95,17 +95,17 @@ impl Core {
 
     fn reinvite_later(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason, wait: Duration) {
         let at = now.instant + wait;
-        leg.sip.wanted = Some(why);
-        leg.sip.not_before = Some(at);
+        leg.sip_mut().wanted = Some(why);
+        leg.sip_mut().not_before = Some(at);
         self.set_timer(leg.id, TimerKind::Reinvite, at);
     }
 
     fn send_reinvite(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) -> Option<Reinvite> {
-        let agreed = leg.sip.agreed.clone();
+        let agreed = leg.sip().agreed.clone();
         let local = self.local_media(leg, Socket::Next, agreed.as_ref())?;
         let capabilities = self.capabilities_of(leg);
         let Ok((body, offered)) =
-            offer(&capabilities, agreed.as_ref(), &local, &mut leg.sip.description)
+            offer(&capabilities, agreed.as_ref(), &local, &mut leg.sip_mut().description)
         else {
             self.reserve_ahead(leg);
             return None;
@@ -116,12 +116,12 @@ impl Core {
         parts
             .headers
             .push(HeaderName::Allow, tandem_sip::message::allow_value(&crate::replies::METHODS));
-        if let Some(policy) = &leg.sip.timer_policy {
-            session_timer::offer(&mut parts.headers, policy, leg.sip.timer.as_ref());
+        if let Some(policy) = &leg.sip().timer_policy {
+            session_timer::offer(&mut parts.headers, policy, leg.sip().timer.as_ref());
         }
         self.name_caller(leg, &mut parts.headers);
         let client_tx = self.send_in_dialog(now, leg, Method::Invite, parts)?;
-        let stated_before = leg.sip.stated.clone();
+        let stated_before = leg.sip().stated.clone();
         Some(Reinvite { client_tx, why, offered, stated_before })
     }
 
@@ -138,7 +138,7 @@ impl Core {
         }
         // No request may overtake the ACK.
         self.send_held_ack(leg);
-        let Ok(request) = leg.sip.dialog.as_mut()?.request(method, parts) else {
+        let Ok(request) = leg.sip_mut().dialog.as_mut()?.request(method, parts) else {
             // All numbers that the log has reserved are used.
             self.reserve_ahead(leg);
             return None;
@@ -172,35 +172,35 @@ impl Core {
         if response.status.is_success() {
             self.acknowledge(leg, response);
         }
-        let ours = leg.sip.reinvite.take_if(|reinvite| reinvite.client_tx == client_tx);
+        let ours = leg.sip_mut().reinvite.take_if(|reinvite| reinvite.client_tx == client_tx);
         let Some(reinvite) = ours else { return };
-        leg.sip.glare.ours_ended();
+        leg.sip_mut().glare.ours_ended();
         let settled = Settled::by(response.status);
         if settled != Settled::Accepted {
             // It still sends where it sent before.
-            leg.sip.stated.clone_from(&reinvite.stated_before);
+            leg.sip_mut().stated.clone_from(&reinvite.stated_before);
         }
         if settled == Settled::Accepted {
             leg.media.reinvite_failed = false;
-            leg.sip.standing = Standing::Known;
-            leg.sip.has_accepted_us = true;
+            leg.sip_mut().standing = Standing::Known;
+            leg.sip_mut().has_accepted_us = true;
             self.peer_took_offer(now, leg);
             let fault = self.take_new_session(now, leg, &reinvite, response);
             if leg.has_left_encryption(fault.as_ref()) {
                 return self.hang_up(now, leg, LegEnd::Failed);
             }
-            leg.sip.refreshed = now.instant;
+            leg.sip_mut().refreshed = now.instant;
             if let Ok(timer) = session_timer::judge_response(response) {
-                leg.sip.timer = timer.or(leg.sip.timer);
+                leg.sip_mut().timer = timer.or(leg.sip().timer);
             }
             self.start_session_timer(leg);
         } else if response.status == StatusCode::SESSION_INTERVAL_TOO_SMALL
-            && let Some(policy) = leg.sip.timer_policy
+            && let Some(policy) = leg.sip().timer_policy
             && let Some(larger) = session_timer::after_too_small(response, &policy)
         {
             // RFC 4028 section 7.3: retry at once with the peer's interval. This cannot loop, because the
             // interval must grow each time.
-            leg.sip.timer_policy = Some(larger);
+            leg.sip_mut().timer_policy = Some(larger);
             return self.ask_again(now, leg, reinvite.why);
         }
         self.reinvite_settled(now, leg, reinvite.why, settled, Some(response.status));
@@ -209,15 +209,15 @@ impl Core {
 
     fn ask_again(&mut self, now: Now, leg: &mut Leg, why: ReinviteReason) {
         self.reinvite(now, leg, why);
-        if leg.sip.reinvite.is_none() && leg.takeover.is_some() {
+        if leg.sip().reinvite.is_none() && leg.takeover.is_some() {
             self.reinvite_settled(now, leg, why, Settled::Unknown, None);
         }
     }
 
     /// Our re-INVITE got no answer.
     pub(crate) fn reinvite_failed(&mut self, now: Now, leg: &mut Leg) {
-        let Some(reinvite) = leg.sip.reinvite.take() else { return };
-        leg.sip.glare.ours_ended();
+        let Some(reinvite) = leg.sip_mut().reinvite.take() else { return };
+        leg.sip_mut().glare.ours_ended();
         self.reinvite_settled(now, leg, reinvite.why, Settled::Unknown, None);
     }
 
@@ -254,7 +254,7 @@ impl Core {
             Settled::Unknown if why == ReinviteReason::Refresh => {
                 // A short session would be over by then: it ends a sixth of its interval after the first try.
                 let sooner = leg
-                    .sip
+                    .sip()
                     .timer
                     .map(|it| Duration::from_secs(it.interval_s.into()) / (2 * REFRESH_PARTS));
                 self.reinvite_later(
@@ -274,8 +274,8 @@ impl Core {
         if leg.has_moved() || leg.media.encryption.lacks_keys() {
             return self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         }
-        if let (ReinviteReason::Refresh, Some(timer)) = (why, leg.sip.timer) {
-            leg.sip.refreshed = now.instant;
+        if let (ReinviteReason::Refresh, Some(timer)) = (why, leg.sip().timer) {
+            leg.sip_mut().refreshed = now.instant;
             self.start_session_timer(leg);
             let wait = Duration::from_secs(u64::from(timer.interval_s)) / REFRESH_PARTS;
             return self.reinvite_later(now, leg, why, wait);
@@ -289,7 +289,7 @@ impl Core {
         if leg.has_moved() || leg.media.encryption.lacks_keys() {
             self.reinvite_later(now, leg, ReinviteReason::NewMedia, REINVITE_AGAIN);
         } else {
-            leg.sip.stated = None;
+            leg.sip_mut().stated = None;
             // An earlier owner may have moved the session without telling the peer. The relay reports missing audio
             // only once, and may have done so already.
             if leg.media.audio != AudioState::Receiving {
@@ -299,7 +299,7 @@ impl Core {
     }
 
     pub(crate) fn glare_wait(&mut self, leg: &Leg) -> Duration {
-        let role = leg.sip.dialog.as_ref().map_or(DialogRole::Uas, Dialog::role);
+        let role = leg.sip().dialog.as_ref().map_or(DialogRole::Uas, Dialog::role);
         glare_retry_wait(role, &mut self.prng)
     }
 
@@ -308,14 +308,14 @@ impl Core {
     fn acknowledge(&mut self, leg: &mut Leg, response: &Response) {
         let hop = hop_of(self, leg);
         let number = response.cseq.number;
-        if let Some((_, ack)) = leg.sip.last_ack.as_ref().filter(|(of, _)| *of == number) {
+        if let Some((_, ack)) = leg.sip().last_ack.as_ref().filter(|(of, _)| *of == number) {
             self.sip.repeat_ack(ack, &hop);
             return;
         }
-        let Some(dialog) = leg.sip.dialog.as_ref() else { return };
+        let Some(dialog) = leg.sip().dialog.as_ref() else { return };
         let mut ack = dialog.ack(number, &Default::default(), None);
         self.sip.send_ack(&mut ack, &hop);
-        leg.sip.last_ack = Some((number, ack.to_bytes()));
+        leg.sip_mut().last_ack = Some((number, ack.to_bytes()));
     }
 
     fn take_new_session(
@@ -325,7 +325,7 @@ impl Core {
         reinvite: &Reinvite,
         response: &Response,
     ) -> Option<AnswerError> {
-        if let Some(dialog) = leg.sip.dialog.as_mut() {
+        if let Some(dialog) = leg.sip_mut().dialog.as_mut() {
             // A Contact that cannot be used leaves the target as it was.
             dialog.answered(response).ok();
             take_peer(leg);
@@ -337,7 +337,7 @@ impl Core {
         let taken = accept_answer(&reinvite.offered, &description, &self.capabilities_of(leg)).map(
             |agreed| {
                 leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-                leg.sip.agreed = Some(agreed);
+                leg.sip_mut().agreed = Some(agreed);
             },
         );
         taken.err()
@@ -346,14 +346,17 @@ impl Core {
     /// Starts what had to wait for the previous exchange.
     pub(crate) fn next_exchange(&mut self, now: Now, leg: &mut Leg) {
         self.prepare_successor(now, leg);
-        let waits = leg.sip.not_before.is_some_and(|at| now.instant < at);
-        let busy = leg.takeover.is_some() || leg.sip.reinvite.is_some();
+        if leg.is_in_browser() {
+            return;
+        }
+        let waits = leg.sip().not_before.is_some_and(|at| now.instant < at);
+        let busy = leg.takeover.is_some() || leg.sip().reinvite.is_some();
         if !leg.is_established() || busy || waits {
             return;
         }
         if leg.has_moved() {
             self.reinvite(now, leg, ReinviteReason::NewMedia);
-        } else if let Some(why) = leg.sip.wanted {
+        } else if let Some(why) = leg.sip().wanted {
             self.reinvite(now, leg, why);
         } else if self.gives_away(leg) && !leg.is_given_away() {
             self.tell(leg, Fact::GivenAway);
@@ -365,9 +368,9 @@ impl Core {
     pub(crate) fn gives_away(&self, leg: &Leg) -> bool {
         let may_go = leg.view.is_some()
             && !leg.is_local()
-            && leg.sip.ok.is_none()
-            && leg.sip.transport == Transport::Udp;
-        self.duty != Duty::Serving && may_go && !leg.sip.admits_no_other
+            && leg.sip().ok.is_none()
+            && leg.sip().transport == Transport::Udp;
+        self.duty != Duty::Serving && may_go && !leg.sip().admits_no_other
     }
 
     /// Time to try a re-INVITE again.
@@ -389,31 +392,31 @@ impl Core {
         source: &Flow,
         named: Option<SocketAddr>,
     ) {
-        if leg.sip.is_in_clear(source) {
+        if leg.sip().is_in_clear(source) {
             return;
         }
-        leg.sip.connection_state = ConnectionState::Open;
+        leg.sip_mut().connection_state = ConnectionState::Open;
         let transport = leg_transport(source.transport);
-        let known = || address_of(leg.sip.dialog.as_ref()?.next_hop());
+        let known = || address_of(leg.sip().dialog.as_ref()?.next_hop());
         let peer = listens_at(transport, named.or_else(known), source.remote);
-        let is_known = (leg.sip.peer, leg.sip.connection) == (peer, source.connection);
-        if leg.sip.reach == Reach::ByContact || is_known {
+        let is_known = (leg.sip().peer, leg.sip().connection) == (peer, source.connection);
+        if leg.sip().reach == Reach::ByContact || is_known {
             return;
         }
-        let moved = leg.sip.peer != peer;
+        let moved = leg.sip().peer != peer;
         if moved {
             // A probe to the old address says nothing about the peer.
-            (leg.sip.probe, leg.sip.silent_since) = (None, None);
+            (leg.sip_mut().probe, leg.sip_mut().silent_since) = (None, None);
         }
-        leg.sip.peer = peer;
-        leg.sip.connection = source.connection;
-        leg.sip.transport = transport;
+        leg.sip_mut().peer = peer;
+        leg.sip_mut().connection = source.connection;
+        leg.sip_mut().transport = transport;
         if moved && leg.is_established() {
             // Its audio may come from the new address, and a node that takes over needs that address.
             self.sync_media(leg);
             self.tell(leg, Fact::Report);
         }
-        if moved && leg.sip.standing == Standing::Unanswered && leg.sip.reinvite.is_some() {
+        if moved && leg.sip().standing == Standing::Unanswered && leg.sip().reinvite.is_some() {
             // Its copies would go to the old address for half a minute.
             self.sip.drop_client_transactions(leg.owner);
             self.reinvite_failed(now, leg);
@@ -426,7 +429,7 @@ impl Core {
 
     /// The peer's new Contact, from a request that we accept.
     pub(crate) fn take_target(&mut self, leg: &mut Leg, request: &Request) {
-        if let Some(dialog) = leg.sip.dialog.as_mut() {
+        if let Some(dialog) = leg.sip_mut().dialog.as_mut() {
             // A Contact that cannot be used leaves the target as it was.
             dialog.refresh_target(request).ok();
             take_peer(leg);
@@ -436,12 +439,12 @@ impl Core {
 
 /// Updates the peer's address from the dialog's target.
 pub(crate) fn take_peer(leg: &mut Leg) {
-    let next = leg.sip.dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
-    if let (Reach::ByContact, Some(peer)) = (leg.sip.reach, next) {
+    let next = leg.sip().dialog.as_ref().and_then(|dialog| address_of(dialog.next_hop()));
+    if let (Reach::ByContact, Some(peer)) = (leg.sip().reach, next) {
         // When we call a trunk, only its response shows whether it is behind a NAT.
-        leg.sip.reach = Reach::of_trunk(next, leg.sip.peer);
-        if leg.sip.reach == Reach::ByContact {
-            leg.sip.peer = peer;
+        leg.sip_mut().reach = Reach::of_trunk(next, leg.sip().peer);
+        if leg.sip().reach == Reach::ByContact {
+            leg.sip_mut().peer = peer;
         }
     }
 }

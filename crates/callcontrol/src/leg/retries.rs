@@ -32,8 +32,8 @@ impl Leg {
     /// The phone in the first place.
     fn first_phone(&self) -> Option<PhoneAt> {
         let invited = &self.view.as_ref()?.leg.invitation.as_ref()?.target.contact_uri;
-        let contact_uri = self.sip.other_contact.as_ref().unwrap_or(invited).clone();
-        Some(PhoneAt { peer: self.sip.peer, transport: self.sip.transport, contact_uri })
+        let contact_uri = self.sip().other_contact.as_ref().unwrap_or(invited).clone();
+        Some(PhoneAt { peer: self.sip().peer, transport: self.sip().transport, contact_uri })
     }
 
     /// The phone that has got this INVITE, and the INVITE.
@@ -100,7 +100,7 @@ impl Core {
         invite.body = if invite.cseq.number < OFFERS_MAX {
             with_secure_profile(&invite.body)
         } else {
-            without_keys(leg.sip.description.last().map_or(&invite.body, |first| first))
+            without_keys(leg.sip().description.last().map_or(&invite.body, |first| first))
         };
         let key = &self.settings.cluster_key;
         let branch = derive::later_branch(key, leg.id, invite.cseq.number, contact_uri);

@@ -72,10 +72,14 @@ impl Leg {
 impl Core {
     /// Sends the REFER or 302 that the log wants, as soon as the dialog allows it.
     pub(crate) fn return_caller(&mut self, now: Now, leg: &mut Leg) {
+        // A widget's caller has no carrier to return to.
+        if leg.is_in_browser() {
+            return;
+        }
         leg.follow_attempt();
         let Some(progress) = leg.trunk.returning.as_ref().map(|it| it.progress) else { return };
         let Some(wanted) = leg.wanted_return() else { return self.return_given_up(leg) };
-        if progress != Progress::Unsent || leg.sip.ok.is_some() || leg.takeover.is_some() {
+        if progress != Progress::Unsent || leg.sip().ok.is_some() || leg.takeover.is_some() {
             return;
         }
         match (wanted.step, &leg.stage, self.at_carrier(leg, wanted)) {
@@ -103,7 +107,7 @@ impl Core {
     fn at_carrier(&self, leg: &Leg, wanted: &Return) -> Option<NameAddr> {
         let line = self.trunk_state(leg)?;
         let number = self.written_for(line, wanted.number.expose());
-        let uri = line.uri(Some(&number)).unwrap_or_else(|| own_uri(Some(&number), leg.sip.peer));
+        let uri = line.uri(Some(&number)).unwrap_or_else(|| own_uri(Some(&number), leg.sip().peer));
         Some(NameAddr::from_uri(uri))
     }
 
@@ -226,7 +230,7 @@ impl Core {
 
 /// Our address in the dialog.
 fn called_party(leg: &Leg) -> Option<NameAddr> {
-    let uri = leg.sip.dialog.as_ref()?.to_record().local_uri;
+    let uri = leg.sip().dialog.as_ref()?.to_record().local_uri;
     Uri::parse(&uri).ok().map(NameAddr::from_uri)
 }
 

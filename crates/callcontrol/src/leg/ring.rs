@@ -55,6 +55,9 @@ pub(crate) const INVITE_CSEQ: u32 = 1;
 impl Core {
     /// Starts a leg that the log has just created for an offer.
     pub(crate) fn ring_leg(&mut self, now: Now, view: LegView, ring: &Ring) -> Leg {
+        if let Some(line) = ring.invitation.target.line() {
+            return self.ring_browser(now, view, ring, line);
+        }
         let (peer, transport) = phone_address(&ring.invitation.target, self.settings.udp);
         let origin = self.sdp_origin();
         let description = LocalDescription::new(origin, SdpVersionBlock::first());
@@ -89,30 +92,30 @@ impl Core {
         if let Some(policy) = of_trunk.or_else(|| leg.view.as_ref()?.sip.encryption) {
             leg.media.encryption.policy = policy;
         }
-        if leg.srtp_over(leg.sip.transport).is_none() {
+        if leg.srtp_over(leg.sip().transport).is_none() {
             // It has registered in clear before that was forbidden.
             return self.phone_failed(leg, None);
         }
         let Some((body, offered)) = self.first_offer(leg) else { return self.cannot_ring(leg) };
         let mut request = self.invite_skeleton(leg, &ring.invitation).with_body(SDP, body);
         let contact =
-            self.contact_towards(leg.id, sip_transport(leg.sip.transport), Some(&request.uri));
+            self.contact_towards(leg.id, sip_transport(leg.sip().transport), Some(&request.uri));
         request.headers.push_address(HeaderName::Contact, &contact);
         request
             .headers
             .push(HeaderName::Allow, tandem_sip::message::allow_value(&crate::replies::METHODS));
-        if let Some(policy) = &leg.sip.timer_policy {
+        if let Some(policy) = &leg.sip().timer_policy {
             session_timer::offer(&mut request.headers, policy, None);
         }
         self.describe_call(leg, &mut request);
         let whole = request.clone();
-        fit_to_transport(&mut request, leg, leg.sip.transport);
+        fit_to_transport(&mut request, leg, leg.sip().transport);
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
                 self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
                 self.watch_trunk(now, leg);
-                leg.sip.stated = leg.media.local.clone();
+                leg.sip_mut().stated = leg.media.local.clone();
                 let (others, spare_flows) = self.invite_others(now, leg, &whole);
                 leg.stage = Stage::Inviting(Box::new(Invite {
                     client_tx,
@@ -137,17 +140,17 @@ impl Core {
     /// One offer for all phones of an agent. It has keys if any of them is reached over TLS.
     fn first_offer(&mut self, leg: &mut Leg) -> Option<(Bytes, OfferedMedia)> {
         let others = leg.view.iter().flat_map(|view| &view.other_phones);
-        let safest = others.map(|phone| phone.transport).fold(leg.sip.transport, Ord::max);
+        let safest = others.map(|phone| phone.transport).fold(leg.sip().transport, Ord::max);
         let srtp = leg.srtp_over(safest)?;
         let crypto = leg.crypto_lines(Socket::Present, None, srtp, &mut self.prng);
         let local = media_at(leg.media.local.as_ref()?, crypto)?;
         let capabilities = Capabilities { srtp, ..self.capabilities_of(leg) };
-        offer(&capabilities, None, &local, &mut leg.sip.description).ok()
+        offer(&capabilities, None, &local, &mut leg.sip_mut().description).ok()
     }
 
     /// The INVITE without body and Contact: every node makes the same one from the leg's row.
     pub(crate) fn invite_skeleton(&self, leg: &Leg, invitation: &Invitation) -> Request {
-        let invite = self.invite_to(leg, invitation, &invitation.target, leg.sip.transport);
+        let invite = self.invite_to(leg, invitation, &invitation.target, leg.sip().transport);
         self.address_to_trunk(leg, invite)
     }
 
@@ -230,11 +233,12 @@ impl Core {
 
     /// Handles a 2xx to our first INVITE.
     pub(crate) fn phone_answers(&mut self, now: Now, leg: &mut Leg, response: &Response) {
-        if leg.sip.held_ack.as_ref().is_some_and(|held| held.answer.to_tag() == response.to_tag()) {
+        if leg.sip().held_ack.as_ref().is_some_and(|held| held.answer.to_tag() == response.to_tag())
+        {
             return;
         }
         let hop = hop_of(self, leg);
-        match leg.sip.acks.on_2xx(response) {
+        match leg.sip().acks.on_2xx(response) {
             TwoXx::New => {}
             TwoXx::Repeated(ack) => {
                 self.sip.repeat_ack(ack, &hop);
@@ -259,7 +263,7 @@ impl Core {
     fn phone_answered(&mut self, now: Now, leg: &mut Leg, mut invite: Invite, response: &Response) {
         self.clear_timer(leg.id, TimerKind::Ring);
         self.cancel_others(now, &mut invite, CancelledFor::Elsewhere);
-        leg.sip.invited = Some(invite.client_tx);
+        leg.sip_mut().invited = Some(invite.client_tx);
         let cseqs = cseqs_after(leg.trunk.provisionals.cseq_used());
         let made = Dialog::uac(&invite.request, response, cseqs, Security::Plain);
         let Ok(dialog) = made else {
@@ -271,12 +275,12 @@ impl Core {
             && invite.rang.as_ref().is_some_and(|early| early.id() == dialog.id());
         let ack = dialog.ack(invite.request.cseq.number, &invite.request.headers, None);
         self.dialogs.insert(dialog.id().clone(), leg.id);
-        leg.sip.dialog = Some(dialog);
+        leg.sip_mut().dialog = Some(dialog);
         // A carrier's proxy may have passed the INVITE on and stay out of the call (RFC 3261 section 16.6).
         take_peer(leg);
-        leg.sip.held_ack = Some(Box::new(HeldAck { answer: response.clone(), ack }));
-        leg.sip.timer = session_timer::judge_response(response).ok().flatten();
-        leg.sip.refreshed = now.instant;
+        leg.sip_mut().held_ack = Some(Box::new(HeldAck { answer: response.clone(), ack }));
+        leg.sip_mut().timer = session_timer::judge_response(response).ok().flatten();
+        leg.sip_mut().refreshed = now.instant;
         self.start_session_timer(leg);
         self.limit_length(now, leg);
         if !self.take_answer(now, leg, &invite.offered, response) {
@@ -305,15 +309,15 @@ impl Core {
     }
 
     pub(crate) fn ack_if_tag_is_logged(&mut self, leg: &mut Leg) {
-        if !leg.unheard().any(|fact| fact == Fact::Ringing) {
+        if !leg.is_in_browser() && !leg.unheard().any(|fact| fact == Fact::Ringing) {
             self.send_held_ack(leg);
         }
     }
 
     pub(crate) fn send_held_ack(&mut self, leg: &mut Leg) {
-        let Some(mut held) = leg.sip.held_ack.take() else { return };
+        let Some(mut held) = leg.sip_mut().held_ack.take() else { return };
         self.sip.send_ack(&mut held.ack, &hop_of(self, leg));
-        leg.sip.acks.keep(&held.answer, &held.ack);
+        leg.sip_mut().acks.keep(&held.answer, &held.ack);
     }
 
     /// Reads the phone's SDP answer; false when it is missing or unusable.
@@ -332,7 +336,7 @@ impl Core {
                 accept_answer(offered, &answer, &self.capabilities_of(leg)).ok()
             }
             // Some carriers change the tag between their 183 and their 200.
-            Described::Nothing => leg.sip.agreed.clone(),
+            Described::Nothing => leg.sip().agreed.clone(),
             Described::Foreign | Described::Unreadable(_) => None,
         };
         // Early audio of another fork may have been encrypted.
@@ -341,7 +345,7 @@ impl Core {
             return false;
         };
         leg.media.agree(now, leg.epoch, &agreed, &mut self.prng);
-        leg.sip.agreed = Some(agreed);
+        leg.sip_mut().agreed = Some(agreed);
         true
     }
 
@@ -541,7 +545,7 @@ pub(crate) fn listens_at(
     let is_itself = |named: &SocketAddr| named.ip().to_canonical() == source.ip().to_canonical();
     match transport {
         LegTransport::Udp => named.filter(is_itself).unwrap_or(source),
-        LegTransport::Tcp | LegTransport::Tls => source,
+        LegTransport::Tcp | LegTransport::Tls | LegTransport::Line => source,
     }
 }
 
@@ -559,31 +563,31 @@ fn unreachable_call_id() -> CallId {
 
 /// The route to a leg's phone.
 pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
-    let hop = core.hop(sip_transport(leg.sip.transport), leg.sip.peer, leg.sip.connection);
+    let hop = core.hop(sip_transport(leg.sip().transport), leg.sip().peer, leg.sip().connection);
     let hop = Hop { passes_gate: leg.is_local(), ..for_trunk(hop, leg.trunk_name()) };
-    if leg.sip.transport == LegTransport::Udp {
+    if leg.sip().transport == LegTransport::Udp {
         return hop;
     }
     let invited = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
-    if let (Kind::Caller(_), None, Some(dialog)) = (&leg.kind, invited, &leg.sip.dialog) {
+    if let (Kind::Caller(_), None, Some(dialog)) = (&leg.kind, invited, &leg.sip().dialog) {
         // Where a carrier names itself by a host name or a private address, we know only the port that it has called from.
         let named = dialog.next_hop().as_sip().and_then(|uri| uri.port);
-        let port = named.unwrap_or(sip_transport(leg.sip.transport).default_port());
-        return Hop { reconnect: Some(SocketAddr::new(leg.sip.peer.ip(), port)), ..hop };
+        let port = named.unwrap_or(sip_transport(leg.sip().transport).default_port());
+        return Hop { reconnect: Some(SocketAddr::new(leg.sip().peer.ip(), port)), ..hop };
     }
     // A connection dies with its node, and many phones do not reconnect by themselves. They still listen at
     // their registered Contact, unless a NAT is in the way. The dialog's Contact may name the dead
     // connection's port.
-    let registered = leg.sip.other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
+    let registered = leg.sip().other_contact.as_ref().or(invited.map(|it| &it.target.contact_uri));
     let newest = leg.view.as_ref().and_then(|view| view.home.as_ref()?.phone.as_ref());
     let contact = match registered.or(newest.map(|phone| &phone.contact_uri)) {
         Some(uri) => Uri::parse(uri).ok(),
         // The phone has dialled this call, and its registration has ended with its node.
-        None if leg.kind.is_a_phones() => leg.sip.dialog.as_ref().map(|it| it.next_hop().clone()),
+        None if leg.kind.is_a_phones() => leg.sip().dialog.as_ref().map(|it| it.next_hop().clone()),
         None => None,
     };
     let Some(contact) = contact else { return hop };
-    let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip.peer.ip().to_canonical();
+    let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip().peer.ip().to_canonical();
     let hop = Hop { reconnect: address_of(&contact).filter(is_itself), ..hop };
     if leg.kind.is_a_phones() { core.speakers.only_to(&contact, hop) } else { hop }
 }

@@ -156,7 +156,7 @@ impl Core {
         let invitation = leg.view.as_ref().and_then(|view| view.leg.invitation.as_ref());
         let first = invitation.map(|invitation| invitation.target.contact_uri.clone());
         if let (Stage::Inviting(invite), Some(first)) = (&mut leg.stage, first) {
-            invite.bring_forward(&mut leg.sip, &first, other);
+            invite.bring_forward(leg.signalling.sip_mut(), &first, other);
             if leg.trunk.provisionals.invite_cseq() != invite.request.cseq.number {
                 leg.trunk.provisionals.begin(invite.request.cseq.number);
             }

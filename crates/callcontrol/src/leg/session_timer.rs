@@ -16,7 +16,7 @@ use crate::{
 impl Core {
     /// Waits for the next refresh, counted from the last one.
     pub(crate) fn start_session_timer(&mut self, leg: &Leg) {
-        match leg.sip.timer.as_ref().map(|timer| timer.due(leg.sip.refreshed)) {
+        match leg.sip().timer.as_ref().map(|timer| timer.due(leg.sip().refreshed)) {
             Some(TimerDue::Refresh(at) | TimerDue::EndCall(at)) => {
                 self.set_timer(leg.id, TimerKind::Session, at);
             }
@@ -45,9 +45,9 @@ impl Core {
 
     /// A refresh is due, or overdue.
     pub(crate) fn session_due(&mut self, now: Now, leg: &mut Leg) {
-        let Some(timer) = leg.sip.timer else { return };
+        let Some(timer) = leg.sip().timer else { return };
         let acting_since = match () {
-            () if leg.is_local() => Some(leg.sip.refreshed),
+            () if leg.is_local() => Some(leg.sip().refreshed),
             () if self.may_act(now) => self.acting_since,
             () => None,
         };
@@ -57,11 +57,11 @@ impl Core {
         };
         if timer.refresher == Side::Remote && leg.is_staying(now) {
             // The peer still refreshes at the node that is cut off.
-            leg.sip.refreshed = now.instant;
+            leg.sip_mut().refreshed = now.instant;
         }
-        match timer.due(leg.sip.refreshed) {
+        match timer.due(leg.sip().refreshed) {
             TimerDue::Refresh(at) if at <= now.instant => {
-                let ends = timer.ends(leg.sip.refreshed).max(acting_since + REFRESH_WITHIN);
+                let ends = timer.ends(leg.sip().refreshed).max(acting_since + REFRESH_WITHIN);
                 if ends <= now.instant {
                     return self.hang_up(now, leg, LegEnd::PeerSilent);
                 }

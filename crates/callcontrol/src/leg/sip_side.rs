@@ -97,8 +97,7 @@ pub(crate) struct SipSide {
     pub(crate) probe: Option<PeerProbe>,
     /// When we sent the first probe that got neither a response nor audio.
     pub(crate) silent_since: Option<Instant>,
-    /// True from our report that the peer is silent until it can be heard again.
-    pub(crate) is_reported_silent: bool,
+
     pub(crate) missed_bye: Option<Box<MissedBye>>,
     /// The peer has accepted a re-INVITE of this owner.
     pub(crate) has_accepted_us: bool,
@@ -187,7 +186,7 @@ impl SipSide {
             last_ack: None,
             probe: None,
             silent_since: None,
-            is_reported_silent: false,
+
             missed_bye: None,
             has_accepted_us: false,
             late_offer_until: None,

@@ -58,7 +58,7 @@ impl Leaving {
         self.0.remove(relay);
     }
 
-    fn contains(&self, relay: &Name) -> bool {
+    pub(super) fn contains(&self, relay: &Name) -> bool {
         self.0.contains_key(relay)
     }
 
@@ -97,6 +97,9 @@ impl Core {
 
     /// Prepares another relay for a leg whose own is about to end.
     pub(crate) fn prepare_successor(&mut self, now: Now, leg: &mut Leg) {
+        if leg.is_in_browser() {
+            return self.leave_with_browser(now, leg);
+        }
         let id = &leg.media.relay.id;
         let is_due = self.leaving.contains(id) && leg.media.successor.is_none();
         // The node that takes the leg over will move it.
@@ -193,7 +196,7 @@ impl Core {
 
     /// The peer accepted our offer. If that named the successor's socket, the leg moves to the successor.
     pub(crate) fn peer_took_offer(&mut self, now: Now, leg: &mut Leg) {
-        let stated = leg.sip.stated.as_ref();
+        let stated = leg.sip().stated.as_ref();
         let taken = leg.media.successor.as_ref().is_some_and(|next| next.local.as_ref() == stated);
         // If the leg has ended, both sessions are removed.
         if taken && stated.is_some() && leg.is_established() {

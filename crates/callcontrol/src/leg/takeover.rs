@@ -26,9 +26,9 @@ use tandem_sip::{
 };
 
 use super::{
-    AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, SipSide, Stage, Takeover,
-    TakeoverStep, TimerKind, encryption::Encryption, facts::Fact, isolation::Stay, record,
-    reinvite::Settled, ring::phone_address, unbridged::partners,
+    AudioState, Cause, Kind, Leg, MediaSide, Reach, ReinviteReason, Signalling, SipSide, Stage,
+    Takeover, TakeoverStep, TimerKind, encryption::Encryption, facts::Fact, isolation::Stay,
+    line::LineSide, record, reinvite::Settled, ring::phone_address, unbridged::partners,
 };
 use crate::{
     core::Core,
@@ -46,6 +46,12 @@ impl Core {
     pub(crate) fn adopt(&mut self, now: Now, leg: &mut Leg) {
         self.note(Note::TakeoverBegan { leg: leg.id, epoch: leg.epoch });
         leg.stage = Stage::Established;
+        if leg.is_in_browser() {
+            if !self.end_adopted_in_browser(leg) {
+                self.take_over(now, leg);
+            }
+            return;
+        }
         match leg.view.as_ref().map(|view| view.leg.phase.clone()) {
             Some(LegPhase::Inviting | LegPhase::Ending { from: EndingFrom::Inviting, .. }) => {
                 self.await_peer(now, leg);
@@ -55,36 +61,46 @@ impl Core {
                 self.await_peer(now, leg);
                 self.reconcile(now, leg);
             }
-            _ if leg.sip.dialog.is_none() => self.ended(leg, LegEnd::PeerSilent),
+            _ if leg.sip().dialog.is_none() => self.ended(leg, LegEnd::PeerSilent),
             _ if leg.was_never_answered() => self.ended(leg, LegEnd::PeerSilent),
             _ => {
                 // A caller whose 200 the log has not heard of.
-                leg.sip.dialog.iter_mut().for_each(Dialog::confirm);
-                let stay = Stay::of(now, leg);
-                leg.takeover = Some(Takeover { stay, ..Takeover::begin(now, Cause::Adopted) });
+                leg.sip_mut().dialog.iter_mut().for_each(Dialog::confirm);
                 self.await_peer(now, leg);
-                (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
                 leg.adopt_referral();
                 self.start_session_timer(leg);
-                self.limit_length(now, leg);
-                self.adopt_visit(now, leg);
-                self.sync_media(leg);
-                self.follow_visit(leg);
-                self.prepare_successor(now, leg);
+                self.take_over(now, leg);
             }
         }
     }
 
+    /// Begins the takeover of an established leg.
+    fn take_over(&mut self, now: Now, leg: &mut Leg) {
+        let stay = Stay::of(now, leg);
+        leg.takeover = Some(Takeover { stay, ..Takeover::begin(now, Cause::Adopted) });
+        (leg.doubted, leg.asked) = (leg.doubted_since(), leg.doubted_since());
+        self.limit_length(now, leg);
+        self.adopt_visit(now, leg);
+        self.sync_media(leg);
+        self.follow_visit(leg);
+        self.prepare_successor(now, leg);
+    }
+
     /// Builds a leg from its row, without sending anything.
     pub(crate) fn adopted_leg(&mut self, now: Now, view: LegView) -> Leg {
-        let sip = self.adopted_sip(now, &view);
+        let (signalling, trunk) = match LineSide::adopted(now, &view) {
+            Some(line) => (Signalling::from(line), None),
+            None => {
+                let sip = self.adopted_sip(now, &view);
+                let trunk = self.settings.trunk_of(sip.peer.ip()).map(|(trunk, _)| trunk);
+                (sip.into(), trunk)
+            }
+        };
         let media = self.adopted_media(now, &view);
         let row = &view.leg;
         let kind = match row.role {
             LegRole::Caller if view.sip.is_internal => Kind::Agent(OfferNumber::default()),
-            LegRole::Caller => {
-                Kind::Caller(self.settings.trunk_of(sip.peer.ip()).map(|(trunk, _)| trunk))
-            }
+            LegRole::Caller => Kind::Caller(trunk),
             LegRole::Agent { offer, .. } => Kind::Agent(offer),
             LegRole::Outside => Kind::ToTrunk(OfferNumber::default()),
             LegRole::Supervisor { .. } if row.invitation.is_some() => {
@@ -93,7 +109,7 @@ impl Core {
             LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => Kind::FromPhone,
         };
         let owner = self.owner_of(row.id);
-        let leg = Leg::new(row.id, row.epoch, owner, kind, sip, media);
+        let leg = Leg::new(row.id, row.epoch, owner, kind, signalling, media);
         Leg { view: Some(view), ..leg }
     }
 
@@ -165,7 +181,9 @@ impl Core {
             encryption: view
                 .leg
                 .dialog()
-                .map(|it| Encryption::adopted(it.protection))
+                // A line encrypts its sessions by itself.
+                .filter(|dialog| dialog.transport != Transport::Line)
+                .map(|dialog| Encryption::adopted(dialog.protection))
                 .unwrap_or_default(),
             ..fresh
         };
@@ -217,7 +235,10 @@ impl Core {
         if !leg.may_be_moved() {
             return self.listen_for_audio(now, leg);
         }
-        let (peer, id) = (leg.sip.peer.ip(), leg.id);
+        if leg.is_in_browser() {
+            return self.listen_to_browser(now, leg);
+        }
+        let (peer, id) = (leg.sip().peer.ip(), leg.id);
         let Some(takeover) = leg.takeover.as_mut() else { return };
         match self.turns.take(peer, id) {
             Turn::Waits => {
@@ -234,7 +255,7 @@ impl Core {
             }
         }
         self.reinvite(now, leg, ReinviteReason::Takeover);
-        if leg.sip.reinvite.is_none() {
+        if leg.sip().reinvite.is_none() {
             // The peer's exchange is in progress, or no numbers are left. Retry later.
             self.end_turn(leg);
             self.ask_peer_later(now, leg, TAKEOVER_AGAIN);
@@ -258,8 +279,10 @@ impl Core {
     /// The takeover is over, however it went.
     pub(crate) fn end_takeover(&mut self, leg: &mut Leg) {
         self.end_turn(leg);
-        if leg.takeover.take().is_some() {
-            leg.sip.wanted = leg.sip.wanted.filter(|why| *why != ReinviteReason::Takeover);
+        if leg.takeover.take().is_some()
+            && let Some(sip) = leg.signalling.as_sip_mut()
+        {
+            sip.wanted.take_if(|why| *why == ReinviteReason::Takeover);
         }
     }
 
@@ -330,7 +353,7 @@ impl Core {
 
 /// How long a takeover is retried: until the session would have expired.
 fn patience(leg: &Leg) -> std::time::Duration {
-    leg.sip.timer.as_ref().map_or(TAKEOVER_GIVE_UP, |timer| {
+    leg.sip().timer.as_ref().map_or(TAKEOVER_GIVE_UP, |timer| {
         std::time::Duration::from_secs(u64::from(timer.interval_s))
     })
 }

@@ -47,10 +47,12 @@ pub(crate) enum TimerKind {
     EndAgain,
     /// The relay should have given up the rest of a voicemail.
     LastPart,
+    /// A browser should be heard again.
+    Browser,
 }
 
 impl TimerKind {
-    pub(crate) const ALL: [Self; 22] = [
+    pub(crate) const ALL: [Self; 23] = [
         Self::Ok,
         Self::Ring,
         Self::Unheard,
@@ -73,5 +75,6 @@ impl TimerKind {
         Self::Digit,
         Self::EndAgain,
         Self::LastPart,
+        Self::Browser,
     ];
 }

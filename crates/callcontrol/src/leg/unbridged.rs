@@ -46,7 +46,7 @@ impl Core {
             && leg.is_established()
             && leg.control_of_caller() == Some(Control::Held)
         {
-            leg.sip.is_reported_silent = true;
+            leg.is_reported_silent = true;
             self.tell(leg, Fact::Silent);
         }
     }
@@ -58,7 +58,7 @@ impl Core {
         }
         // A report that is not in our replica yet is corrected when it arrives there.
         if let Some(control) = leg.control_of_caller()
-            && std::mem::take(&mut leg.sip.is_reported_silent)
+            && std::mem::take(&mut leg.is_reported_silent)
             && matches!(control, Control::Silent { .. })
         {
             self.tell(leg, Fact::Confirmed);

@@ -5,6 +5,7 @@
 
 mod alone;
 mod audio;
+mod browsers;
 mod callbacks;
 mod calling_out;
 mod calls;

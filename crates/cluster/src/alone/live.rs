@@ -248,7 +248,7 @@ impl Machine {
                 return self.keep_as_earlier(row, known.target.edge);
             }
             Some(_) => {}
-            None => self.make_room(row.phone, events),
+            None => self.make_room(row.phone, row.target.transport, events),
         }
         self.put_binding_row(row);
     }

@@ -3,6 +3,8 @@
 //! The agent's own site has it, if that may serve alone and its registration still runs. Otherwise the site has it at which
 //! it registered last.
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     command::Event,
@@ -128,7 +130,11 @@ impl Machine {
         };
         self.edge_at(site, agent).is_some_and(is_out)
             && self.queue.agents().get(&agent).is_some_and(|row| self.has_phone_at(site, row))
-            && !self.bindings_of(agent).first().is_some_and(has_moved_since)
+            && !self
+                .bindings_of(agent)
+                .iter()
+                .min_by_key(|row| Reverse(row.written))
+                .is_some_and(has_moved_since)
     }
 
     /// The node of this site at which a phone of the agent is registered.

@@ -525,6 +525,7 @@ fn can_be_merged(command: &Command) -> bool {
             HistoryCommand::EraseCaller { .. }
             | HistoryCommand::ReportErased(_)
             | HistoryCommand::TellErased { .. }
+            | HistoryCommand::ReportQuality(_)
             | HistoryCommand::ReportRefused(_) => false,
         },
         Command::Outgoing(command) => match **command {

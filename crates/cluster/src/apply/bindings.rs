@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use tandem_routing::{command::Event, entity::DeviceState, versions::REACH_SINCE};
 
 use crate::{
-    calls::binding::Binding,
+    calls::{binding::Binding, leg::Transport},
     command::{Outcome, PutBinding, Rejection, Reply},
     ids::{AgentId, PhoneId, TenantId},
     limits::{BINDINGS_PER_AGENT_MAX, DIALOG_TEXT_LEN_MAX},
@@ -28,7 +28,7 @@ impl Machine {
             return Err(Rejection::BindingMustBeNewer);
         }
         if existing.is_none() {
-            self.make_room(put.phone, events);
+            self.make_room(put.phone, put.target.transport, events);
         }
         let now = self.queue.now();
         let row = Binding {
@@ -56,12 +56,13 @@ impl Machine {
         self.insert_binding(row);
     }
 
-    /// Removes the oldest binding when the phone has the maximum number.
-    pub(crate) fn make_room(&mut self, phone: PhoneId, events: &mut Vec<Event>) {
-        let oldest = self
-            .bindings_at(phone)
-            .max_by_key(|row| (Reverse(row.written), &row.target.contact_uri));
-        if self.bindings_at(phone).count() >= BINDINGS_PER_AGENT_MAX
+    /// Removes the oldest binding when the phone has the maximum number. Lines and registrations are counted apart.
+    pub(crate) fn make_room(&mut self, phone: PhoneId, new: Transport, events: &mut Vec<Event>) {
+        let is_alike =
+            |row: &&Binding| (row.target.transport == Transport::Line) == (new == Transport::Line);
+        let alike = || self.bindings_at(phone).filter(is_alike);
+        let oldest = alike().max_by_key(|row| (Reverse(row.written), &row.target.contact_uri));
+        if alike().count() >= BINDINGS_PER_AGENT_MAX
             && let Some(oldest) = oldest.map(|row| row.target.contact_uri.clone())
         {
             self.remove_binding_row(phone, &oldest, events);
@@ -102,6 +103,7 @@ impl Machine {
         self.forget_phone(agent.into(), events);
         self.leave_seats(agent, events);
         self.remove_pin(agent);
+        self.forget_quality_of(agent);
         self.forget_usage_of(tenant, agent);
     }
 

@@ -195,30 +195,20 @@ impl Machine {
             .map(|node| Owner { node: node.id, epoch: node.epoch })
     }
 
+    /// The nodes that take calls, the nearest to this site first.
+    #[must_use]
+    pub fn nodes_near(&self, site: SiteId) -> Vec<&Node> {
+        let mut nodes: Vec<&Node> =
+            self.nodes.iter().filter(|row| row.is_up() && !row.is_draining()).collect();
+        nodes.sort_by_key(|row| (self.distance(site, row.site), row.id));
+        nodes
+    }
+
     /// The relays of the other nodes that take calls, the nearest to this node first.
     #[must_use]
     pub fn relays_beside(&self, node: NodeId, without: &Name) -> Vec<RelayRecord> {
         let site = self.nodes.get(&node).map(|row| row.site).unwrap_or_default();
-        let mut others: Vec<&Node> =
-            self.nodes.iter().filter(|row| row.is_up() && !row.is_draining()).collect();
-        others.sort_by_key(|row| (self.distance(site, row.site), row.id));
-        let relays = others.into_iter().filter_map(|row| row.relay.clone());
+        let relays = self.nodes_near(site).into_iter().filter_map(|row| row.relay.clone());
         relays.filter(|relay| relay.id != *without).collect()
     }
-
-    fn distance(&self, from: SiteId, to: SiteId) -> Distance {
-        let region = |id: SiteId| self.queue.sites().get(&id).map(|row| &row.region);
-        match () {
-            () if from == to => Distance::SameSite,
-            () if region(from).is_some() && region(from) == region(to) => Distance::SameRegion,
-            () => Distance::Far,
-        }
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Distance {
-    SameSite,
-    SameRegion,
-    Far,
 }

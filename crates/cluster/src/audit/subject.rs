@@ -325,6 +325,7 @@ impl Machine {
                 }
                 HistoryCommand::ReportErased(_)
                 | HistoryCommand::TellErased { .. }
+                | HistoryCommand::ReportQuality(_)
                 | HistoryCommand::ReportRefused(_) => {
                     return (TenantId::CLUSTER, Vec::new());
                 }

@@ -126,7 +126,7 @@ pub enum Control {
     },
 }
 
-/// SIP transport of a leg or binding.
+/// How the peer of a leg or binding is reached. Stored, so only append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Transport {
     /// Datagrams: any node can speak to the peer.
@@ -135,6 +135,8 @@ pub enum Transport {
     Tcp,
     /// The same, encrypted.
     Tls,
+    /// No SIP at all: the peer is a browser on a [line](super::line).
+    Line,
 }
 
 impl Transport {
@@ -144,6 +146,7 @@ impl Transport {
             Self::Udp => "udp",
             Self::Tcp => "tcp",
             Self::Tls => "tls",
+            Self::Line => "line",
         }
     }
 }

@@ -9,6 +9,7 @@ mod conversation_rows;
 pub mod emergency_target;
 pub mod leg;
 mod leg_rows;
+pub mod line;
 pub(crate) mod outside;
 pub mod passed;
 pub mod phone;

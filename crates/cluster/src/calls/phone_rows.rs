@@ -13,6 +13,7 @@ use super::{
     binding::{Binding, Credential, PhoneTarget},
     leg::Transport,
     phone::{Pin, Seat},
+    reach::Distance,
 };
 use crate::{
     command::{Outcome, Rejection, Reply},
@@ -49,18 +50,35 @@ impl Machine {
         rows.collect::<Vec<_>>().into_iter()
     }
 
-    /// Bindings of all phones at which this agent sits, the newest first.
+    /// Bindings of all phones at which this agent sits. The lines of their browser come first, the nearest of them in front, and
+    /// then the others, the newest in front.
     #[must_use]
     pub fn bindings_of(&self, agent: crate::ids::AgentId) -> Vec<&Binding> {
         let phones = std::iter::once(agent.into()).chain(self.seats_of(agent));
         let mut found: Vec<&Binding> = phones.flat_map(|phone| self.bindings_at(phone)).collect();
         found.sort_by(|a, b| {
-            b.written.cmp(&a.written).then_with(|| a.target.contact_uri.cmp(&b.target.contact_uri))
+            let by_age = b
+                .written
+                .cmp(&a.written)
+                .then_with(|| a.target.contact_uri.cmp(&b.target.contact_uri));
+            self.rank_of(agent, &a.target).cmp(&self.rank_of(agent, &b.target)).then(by_age)
         });
         found
     }
 
-    /// The phone to call for an agent: their newest binding that a running node can reach.
+    /// The lowest is called. All SIP phones have the same rank.
+    fn rank_of(&self, agent: AgentId, phone: &PhoneTarget) -> (bool, Option<(bool, Distance)>) {
+        if phone.transport != Transport::Line {
+            return (true, None);
+        }
+        let ends = self.queue.agents().get(&agent).zip(self.nodes.get(&phone.edge.node));
+        (
+            false,
+            ends.map(|(agent, node)| (node.is_draining(), self.distance(agent.site, node.site))),
+        )
+    }
+
+    /// The phone to call for an agent: their first binding that a running node can reach.
     pub(crate) fn phone_of(&self, agent: AgentId) -> Option<PhoneTarget> {
         if self.queue.is_away(agent) {
             return None;

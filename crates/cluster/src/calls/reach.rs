@@ -14,7 +14,7 @@ use super::{
     leg::{DialogRecord, Leg, LegPhase, Owner, Transport},
 };
 use crate::{
-    ids::{AgentId, NodeId, TenantId},
+    ids::{AgentId, NodeId, SiteId, TenantId},
     machine::Machine,
     node::Node,
 };
@@ -27,14 +27,32 @@ pub struct Home {
     pub phone: Option<PhoneTarget>,
 }
 
+/// How far one site is from another.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Distance {
+    SameSite,
+    SameRegion,
+    Far,
+}
+
 impl Machine {
+    pub(crate) fn distance(&self, from: SiteId, to: SiteId) -> Distance {
+        let region = |id: SiteId| self.queue.sites().get(&id).map(|row| &row.region);
+        match () {
+            () if from == to => Distance::SameSite,
+            () if region(from).is_some() && region(from) == region(to) => Distance::SameRegion,
+            () => Distance::Far,
+        }
+    }
+
     /// The home of a leg that was taken over, or is ending.
     pub(crate) fn home_of(&self, leg: &Leg) -> Option<Home> {
         let is_where_it_began = leg.epoch.0 == 1 && !matches!(leg.phase, LegPhase::Ending { .. });
         if is_where_it_began || self.header().machine_version < REACH_SINCE {
             return None;
         }
-        let dialog = leg.dialog()?;
+        // A browser admits any node.
+        let dialog = leg.dialog().filter(|dialog| dialog.transport != Transport::Line)?;
         let phone = self.agent_on(leg).and_then(|agent| self.phone_in_call(agent, &dialog));
         let node = match (&phone, &leg.invitation) {
             (Some(phone), _) => self.nodes.get(&phone.edge.node),
@@ -56,7 +74,8 @@ impl Machine {
     /// Another phone of the agent would answer that it knows no such call, which ends the call. So a phone with a new
     /// port is recognised only if the agent has no other.
     fn phone_in_call(&self, agent: AgentId, dialog: &DialogRecord) -> Option<PhoneTarget> {
-        let bindings = self.bindings_of(agent);
+        let mut bindings = self.bindings_of(agent);
+        bindings.retain(|row| row.target.transport != Transport::Line);
         let host = |socket: &str| socket.parse::<SocketAddr>().ok().map(|socket| socket.ip());
         let is_in_call = |phone: &&PhoneTarget| {
             let is_only_one = bindings.len() == 1

@@ -5,6 +5,7 @@
 pub mod clock;
 pub mod erasure;
 pub mod outcome;
+pub mod quality;
 pub mod record;
 
 use serde::{Deserialize, Serialize};
@@ -18,6 +19,7 @@ use tandem_routing::{
 
 use self::{
     outcome::Outcome,
+    quality::LineQuality,
     record::{Record, Teams},
 };
 use crate::{
@@ -51,6 +53,8 @@ pub enum HistoryCommand {
     GiveOutcome { outcome: Outcome, ended: Option<ClusterTime>, agent: Option<Name> },
     /// The proposer has found that an erasure is about these contacts, which only a history can tell. Each gets an event.
     TellErased { contacts: Vec<(TenantId, ContactId)> },
+    /// A leg has left a line, whose relay has measured this.
+    ReportQuality(LineQuality),
 }
 
 impl Machine {
@@ -81,6 +85,7 @@ impl Machine {
             }
             HistoryCommand::ReportErased(erasure) => self.report_erased(proposer, *erasure),
             HistoryCommand::ReportRefused(report) => self.report_refused(proposer, report),
+            HistoryCommand::ReportQuality(report) => self.report_quality(report),
         }
         Ok(Reply::Done)
     }

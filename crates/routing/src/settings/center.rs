@@ -9,13 +9,14 @@ use super::{
     queue::HOUR_MS,
 };
 use crate::{
-    limits::SITE_WEIGHT_MAX,
+    limits::{ORIGINS_MAX, SITE_WEIGHT_MAX},
     versions::{
-        ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE,
-        REACH_SINCE, RECORDING_SINCE, STORAGE_SINCE, TELEPHONY_SINCE,
+        ALONE_SINCE, CALLER_LIMITS_SINCE, FLOW_QUOTAS_SINCE, LINES_SINCE, NUMBER_PLANS_SINCE,
+        OUTGOING_SINCE, REACH_SINCE, RECORDING_SINCE, STORAGE_SINCE, TELEPHONY_SINCE,
     },
 };
 
+pub(super) const ORIGINS: Shape = List(&Written(Syntax::Origin), Order::Unique, ORIGINS_MAX);
 const COUNT: Shape = Whole(0, u32::MAX as u64);
 const SERVICE: Shape = OneOf(&[
     "general",
@@ -101,6 +102,8 @@ settings! { TENANT:
     /// Lists whose numbers are never called, besides that of `--do-not-call`. Each must have a caller or a register.
     DO_NOT_CALL_LISTS = Setting::new("do_not_call_lists", List(&Name(None), Order::Unique, 16))
         .option("do-not-call-list").since(NUMBER_PLANS_SINCE);
+    /// The sites that may show the tenant's desks in a frame, as a CRM at `https://crm.example.net`.
+    DESK_ORIGINS = Setting::new("desk_origins", ORIGINS).option("desk-origin").since(LINES_SINCE);
 }
 
 settings! { SITE:

@@ -34,6 +34,7 @@ mod entry;
 mod fault;
 mod field;
 mod inherited;
+mod origins;
 mod outgoing;
 mod read;
 mod recording;
@@ -56,6 +57,7 @@ pub use self::{
         SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
+    origins::Widget,
     outgoing::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits, numbers_reached_by},
     read::Answering,
     recording::{Recorded, RecordingRules},

@@ -4,14 +4,17 @@ use super::{
     Kind, Opt, Options, Order, Setting,
     Shape::{Flag, List, Millis, Name, OneOf, Record, Requirement, Whole, Written},
     Syntax,
+    center::ORIGINS,
     queue::HOUR_MS,
 };
 use crate::{
     limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX},
-    versions::{FLOWS_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE},
+    versions::{FLOWS_SINCE, LINES_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE},
 };
 
 pub(super) const BY_AGENT: &str = "by-agent";
+/// The default of [`WIDGET_CALLS_MAX`].
+pub const WIDGET_CALLS: u64 = 20;
 
 settings! { NUMBER:
     /// The number that callers dial, or the address of chats, e-mails or tasks.
@@ -44,6 +47,11 @@ settings! { NUMBER:
     /// Makes this an agent's direct number. If they are not free or do not answer, the caller goes on to the number's flow
     /// or queue. The agent must serve that queue.
     DIRECT = Setting::new("direct", Name(None)).option_as("direct", "AGENT").since(OUTGOING_SINCE);
+    /// The sites whose visitors can call the number from their browser, as `https://www.example.net`. With any, the number has a widget.
+    WIDGET_ORIGINS = Setting::new("widget_origins", ORIGINS).option("widget-origin").since(LINES_SINCE);
+    /// How many calls of the number's widget one node has at once. Further callers are told to try later.
+    WIDGET_CALLS_MAX = Setting::new("widget_calls_max", Whole(1, 1_000))
+        .default(WIDGET_CALLS).option("widget-calls-max").since(LINES_SINCE);
 }
 
 settings! { PREFER_FIELDS:

@@ -19,7 +19,7 @@ use crate::{
     rules::Load,
     strategy::Strategy,
     versions::{
-        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
+        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, LINES_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
         OUTGOING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE, RISING_PLACE_SINCE,
         TELEPHONY_SINCE,
     },
@@ -128,6 +128,8 @@ settings! { QUEUE:
     ).option("outside-number").since(TELEPHONY_SINCE);
     /// The Alert-Info header that is sent to agents' phones, which can choose a ring tone by it.
     ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(TELEPHONY_SINCE);
+    /// A phone in the browser answers the queue's calls by itself. The agent hears a beep.
+    AUTO_ANSWER = Setting::new("auto_answer", Flag).option("auto-answer").since(LINES_SINCE);
     /// The prompts that callers hear once, when they begin to wait.
     GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
     /// The prompts that callers hear as music while they wait or are on hold. Without any, they hear the built-in tune.

@@ -30,6 +30,8 @@ pub enum Syntax {
     Region,
     /// The SHA-256 of a certificate.
     Fingerprint,
+    /// An HTTPS address without a path, by which browsers tell whose a page is.
+    Origin,
 }
 
 impl Syntax {
@@ -47,6 +49,7 @@ impl Syntax {
             Self::Url => "URL",
             Self::Region => "region",
             Self::Fingerprint => "fingerprint",
+            Self::Origin => "origin",
         }
     }
 
@@ -63,6 +66,7 @@ impl Syntax {
             Self::Network => "an address or a network, as \"192.0.2.0/24\"",
             Self::Prompt => "a prompt's name, as \"welcome\"",
             Self::Language => Language::WANTED,
+            Self::Origin => "an HTTPS address without a path, as \"https://www.example.net\"",
             Self::Region => "the ISO code of a country in capitals, as \"DE\"",
             Self::Fingerprint => {
                 "64 hexadecimal digits, with or without colons, as `openssl x509 -noout -fingerprint -sha256` prints them behind its ="
@@ -85,6 +89,10 @@ impl Syntax {
             }
             Self::Host => Host::parse(text).is_some(),
             Self::Network => Network::parse(text).is_some(),
+            // It goes into a policy for browsers, which has no way to name an IPv6 address.
+            Self::Origin => text
+                .strip_prefix("https://")
+                .is_some_and(|host| !host.contains('[') && Host::parse(host).is_some()),
             Self::Fingerprint => Fingerprint::parse(text).is_some(),
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),

@@ -194,6 +194,9 @@ pub enum TableTag {
     SavedReport = 124,
     MailServer = 125,
     FormerCluster = 126,
+    LatestQuality = 127,
+    /// Rows of the history, never of the state.
+    LineQuality = 128,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

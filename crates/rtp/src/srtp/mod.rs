@@ -141,7 +141,8 @@ impl Suite {
         self.key_len() + self.salt_len()
     }
 
-    const fn key_len(self) -> usize {
+    /// Bytes of the master key alone.
+    pub const fn key_len(self) -> usize {
         match self {
             Self::Aes128CmSha1_80 | Self::Aes128CmSha1_32 | Self::Aes128Gcm => 16,
             Self::Aes256CmSha1_80 | Self::Aes256CmSha1_32 | Self::Aes256Gcm => 32,

@@ -42,6 +42,8 @@ impl Lab {
             telemetry: Default::default(),
             node: None,
             relay: RelayConfig {
+                line_udp_port: Some(0),
+                line_tcp_port: Some(0),
                 id: id.to_owned(),
                 cluster: "test".to_owned(),
                 media_address: address,

@@ -60,6 +60,7 @@ fn is_shown(shape: Shape) -> bool {
             Syntax::Digits
             | Syntax::Prefix
             | Syntax::Host
+            | Syntax::Origin
             | Syntax::Network
             | Syntax::Prompt
             | Syntax::Language

@@ -29,7 +29,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::{
     sites::{API_PORT, CITIES, CLUSTER_PORT, Place, Processes, SIP_PORT, SITES, WEB_PORT},
-    staff::{SUPERVISOR, USERS},
+    staff::{NEWCOMER, SUPERVISOR, USERS, WIDGET_NUMBER},
 };
 use super::{
     CliError, Connection,
@@ -148,7 +148,8 @@ async fn found(place: &Place, password: &str) -> Result<String> {
     place.tandem(&["config", "apply", "center.toml", "--yes"]).await?;
     let users = USERS
         .map(|(name, options, _)| format!("user put {name} {options} --password-file password"));
-    let commands = users.iter().map(String::as_str).chain(FURNISHING);
+    let widget = format!("widget put {WIDGET_NUMBER} --origin {}", console(place));
+    let commands = users.iter().chain([&widget]).map(String::as_str).chain(FURNISHING);
     try_join_all(commands.map(async |words| place.tandem(&Vec::from_iter(words.split(' '))).await))
         .await?;
     let session = session(place)?;
@@ -158,6 +159,10 @@ async fn found(place: &Place, password: &str) -> Result<String> {
         session.change(&request, AgentsClient::set_password).await?;
     }
     place.tandem(&["token", "create", "hall", "--role", "wallboard"]).await
+}
+
+fn console(place: &Place) -> String {
+    format!("https://{}", place.address(1, 1, WEB_PORT))
 }
 
 fn session(place: &Place) -> Result<Session> {
@@ -253,11 +258,12 @@ async fn keep_busy(
         (0..SITES.len()).map(|site| place.address(site, 1, API_PORT).to_string()).collect();
     let users: String =
         USERS.iter().map(|(name, _, role)| format!("\n          {name:8} {role}")).collect();
-    let console = format!("https://{}", place.address(1, 1, WEB_PORT));
+    let console = console(place);
     let invitation = format!(
         "The first caller reached an agent after {:.1} s. {at_work} agents are at work in {}, and have 30 days of made-up history.\n\n\
          Console:  {console}/#/drills\nSign in:  {}\nPassword: {password}\n\n\
          Wallboard, without a sign-in: {console}/#/wallboard?token={wallboard_token}\n\n\
+         To talk, sign in as {NEWCOMER} and press \"Start shift\". Then call from another tab: {console}/call.html?number={WIDGET_NUMBER}\n\n\
          The browser warns, because the demo has made its own certificate. Press \"Run a drill\" to watch a city fail.\n\
          Or, in another terminal:\n\n  export TANDEM_CERTS={} TANDEM_NODE={}\n  tandem drill run site-loss\n\n\
          Ctrl-C ends the demo and removes its files.",

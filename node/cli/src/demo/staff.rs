@@ -27,8 +27,12 @@ const AGENTS: [&str; 18] = [
 ];
 /// He has a phone at which he listens, and takes no calls.
 pub(super) const SUPERVISOR: &str = "sam";
+/// Their phone is the browser of whoever tries the demo.
+pub(super) const NEWCOMER: &str = "robin";
+/// The number of the widget. Only the newcomer answers it.
+pub(super) const WIDGET_NUMBER: &str = "8100";
 /// Each user, the options that make them, and what they are.
-pub(super) const USERS: [(&str, &str, &str); 5] = [
+pub(super) const USERS: [(&str, &str, &str); 6] = [
     ("ada", "--role admin --right caller-numbers,recordings", "administrator"),
     (
         SUPERVISOR,
@@ -37,6 +41,7 @@ pub(super) const USERS: [(&str, &str, &str); 5] = [
     ),
     ("eli", "--role engineer", "engineer"),
     ("camille", "--role agent --right caller-numbers", "agent"),
+    (NEWCOMER, "--role agent --right caller-numbers", "agent whose phone is your browser"),
     ("vic", "--role viewer", "viewer"),
 ];
 
@@ -91,6 +96,12 @@ pub(super) fn document() -> Result<String, std::fmt::Error> {
     writeln!(
         text,
         "[[agent]]\nname = {SUPERVISOR:?}\ndisplay_name = \"Sam Laurent\"\nsite = \"par\"\nteam = \"paris\""
+    )?;
+    writeln!(
+        text,
+        "[[queue]]\nname = \"website\"\ndisplay_name = \"Website\"\n\
+         [[number]]\nnumber = {WIDGET_NUMBER:?}\nqueue = \"website\"\n\
+         [[agent]]\nname = {NEWCOMER:?}\ndisplay_name = \"Robin Ellis\"\nsite = \"lon\"\nteam = \"london\"\nqueues = [\"website\"]"
     )?;
     Ok(text)
 }

@@ -13,7 +13,6 @@ use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_callcontrol::limits::LEGS_MAX;
 use tandem_cluster::{
     audit::{self, Note, Thing},
-    calls::leg::Transport,
     ids::{NodeId, TenantId},
     machine::Machine,
     node::{NodeState, Verdict},
@@ -354,15 +353,7 @@ pub(super) fn nodes(machine: &Machine) -> Vec<Node> {
             NodeState::Admitted => String::new(),
             _ => row.api_address.to_string(),
         },
-        sip: row
-            .sip
-            .iter()
-            .map(|sip| match sip.transport {
-                Transport::Udp => format!("udp {}", sip.at),
-                Transport::Tcp => format!("tcp {}", sip.at),
-                Transport::Tls => format!("tls {}", sip.at),
-            })
-            .collect(),
+        sip: row.sip.iter().map(|sip| format!("{} {}", sip.transport.word(), sip.at)).collect(),
         relay: row.relay.as_ref().map(|relay| relay.id.to_string()).unwrap_or_default(),
         supports: u32::from(row.supports),
         ..Node::default()

@@ -216,6 +216,7 @@ impl Contacts for Api {
             typed.for_each(|mark| mark.text = format!("types {HIDDEN}"));
         }
         let core = self.core()?;
+        explanation.lines = self.lines_of_contact(&asked.tenant, id).await?;
         if let Some(outcome) = records::outcome_of(&core, id).await? {
             explanation.outcome =
                 outcome.code.as_ref().map(ToString::to_string).unwrap_or_default();

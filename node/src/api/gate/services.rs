@@ -133,6 +133,7 @@ impl Api {
             events_server::EventsServer,
             flows_server::FlowsServer,
             hosts_server::HostsServer,
+            lines_server::LinesServer,
             mail_server::MailServer,
             phones_server::PhonesServer,
             prompts_server::PromptsServer,
@@ -153,6 +154,7 @@ impl Api {
             trunks_server::TrunksServer,
             users_server::UsersServer,
             webhooks_server::WebhooksServer,
+            widgets_server::WidgetsServer,
         };
         response
     }

@@ -13,6 +13,7 @@ use tonic::Status;
 use crate::api::{
     Api,
     center::agent_list::sorting_name,
+    lines::quality,
     paging::{Cursor, Look},
     read::{View, state_after_contact, work_words},
 };
@@ -88,6 +89,9 @@ fn tile(view: View<'_>, row: &Agent, level: Option<Level>) -> api::Tile {
         .contact_of(row)
         .or_else(|| row.hand.iter().find_map(|item| view.own_contact_id(item.contact)));
     let contact = id.and_then(|id| state.contacts().get(&id));
+    let is_in_browser =
+        view.machine.bindings_at(row.id.into()).any(|row| row.target.line().is_some());
+    let latest = if is_in_browser { view.machine.latest_quality_of(row.id) } else { None };
     api::Tile {
         agent: row.name.to_string(),
         display_name: view.display_name(row).to_owned(),
@@ -104,5 +108,6 @@ fn tile(view: View<'_>, row: &Agent, level: Option<Level>) -> api::Tile {
         asks_for_help: asks_for_help(view, row),
         level: level.map_or("", Level::word).to_owned(),
         then: state_after_contact(row).to_owned(),
+        line: latest.map(quality::shown),
     }
 }

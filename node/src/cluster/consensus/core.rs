@@ -76,6 +76,8 @@ pub struct Core {
     pub call_progress: ProgressCounter,
     /// Operators' tests of trunks, on their way to call control.
     pub trunk_tests: crate::trunk_tests::TrunkTests,
+    /// What browsers ask of call control.
+    pub browsers: crate::browsers::Browsers,
     /// The desks' questions about callers, on their way to the index of callers.
     pub caller_lookups: crate::caller_lookups::CallerLookups,
     /// Whether new callers are accepted.

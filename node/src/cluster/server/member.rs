@@ -360,6 +360,7 @@ impl Membership {
         let renewals = Quorum::of_heartbeats(raft.clone(), network, stall);
         Ok(Arc::new(Core {
             trunk_tests: crate::trunk_tests::TrunkTests::default(),
+            browsers: crate::browsers::Browsers::default(),
             caller_lookups: crate::caller_lookups::CallerLookups::default(),
             member,
             renewals,

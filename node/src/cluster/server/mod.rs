@@ -2,6 +2,7 @@
 //! on the cluster port.
 
 mod joining;
+pub(crate) mod leg_owners;
 mod member;
 mod peer_service;
 mod raft_service;

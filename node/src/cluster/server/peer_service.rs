@@ -1,6 +1,7 @@
 //! What other nodes and witnesses ask of this one, besides Raft.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use tandem_proto::{api::v1::LineReply, cluster::v1::TellLegRequest};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream::BoxStream};
@@ -284,6 +285,15 @@ impl Peer for PeerService {
         let contact = request.get_ref().contact.parse();
         let contact = contact.map_err(|_| Status::invalid_argument("that is no contact's id"))?;
         Ok(Response::new(traces::here(&core, contact).await))
+    }
+
+    async fn tell_leg(
+        &self,
+        request: Request<TellLegRequest>,
+    ) -> Result<Response<LineReply>, Status> {
+        super::leg_owners::tell_leg(&*self.core(&request)?, request.get_ref())
+            .await
+            .map(Response::new)
     }
 
     async fn test_trunk(

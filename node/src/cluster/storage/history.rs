@@ -11,7 +11,7 @@ use tandem_cluster::{
     audit::Record,
     feed::{RowHead, read_feed_key},
     figures::block::{self, Place},
-    history::{EndedContact, outcome::Outcome},
+    history::{EndedContact, outcome::Outcome, quality::LineQuality},
     ids::{ContactId, DiskId, NodeId, SiteId},
     machine::Machine,
     outgoing::registers::Block,
@@ -162,6 +162,9 @@ pub(crate) async fn page(
 fn happened(key: &[u8], value: &[u8]) -> Option<ClusterTime> {
     match read_feed_key(GROUP, key) {
         Some(_) => RowHead::read(value).map(|head| head.time),
+        None if *key >= *LineQuality::key(GROUP, ContactId::default()) => {
+            LineQuality::read(value).map(|(reported, _)| reported)
+        }
         None if *key >= *Outcome::key(GROUP, ContactId::default()) => {
             Outcome::read(value).map(|(given, _)| given)
         }

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tandem_cluster::{
     audit::Record,
     feed::{FeedHead, RowHead, feed_key, read_feed_key},
-    history::{EndedContact, outcome::Outcome},
+    history::{EndedContact, outcome::Outcome, quality::LineQuality},
     ids::{ContactId, GroupId, Ordinal},
     limits::AUDIT_KEPT_MS,
     machine::history_key,
@@ -54,6 +54,11 @@ const VISITS: Ended = Ended { key: EndedVisit::key, time_of: EndedVisit::time_of
 const OUTCOMES: Ended =
     Ended { key: Outcome::key, time_of: |value| Outcome::read(value).map(|(given, _)| given) };
 
+const QUALITIES: Ended = Ended {
+    key: LineQuality::key,
+    time_of: |value| LineQuality::read(value).map(|(reported, _)| reported),
+};
+
 /// A reading of all rows of one kind, which goes on over many checks.
 #[derive(Debug, Default)]
 struct Sweep {
@@ -92,8 +97,8 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
     let mut callers = Callers::new(config.node.data_dir.clone());
     let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
     let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
-    let [mut contact, mut outcome, mut visit] =
-        [u64::MAX, u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
+    let [mut contact, mut outcome, mut quality, mut visit] =
+        [u64::MAX, u64::MAX, u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
             .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
     loop {
         let done = tokio::select! {
@@ -111,6 +116,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
                 super::registers::drop_unused(&core).await?;
                 drop_ended(store, &CONTACTS, kept_for, &mut contact).await?;
                 drop_ended(store, &OUTCOMES, kept_for, &mut outcome).await?;
+                drop_ended(store, &QUALITIES, kept_for, &mut quality).await?;
                 drop_ended(store, &VISITS, kept_for, &mut visit).await
             }.await,
         };

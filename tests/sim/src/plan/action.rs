@@ -32,6 +32,8 @@ pub enum Action {
     Alone { deed: super::alone::Deed },
     /// An agent changes teams or takes a break, or the alert rule is judged.
     Team { deed: super::teams::Deed, node: u64 },
+    /// Something happens in an agent's or a visitor's browser, which asks this node first.
+    Browser { who: String, deed: super::browsers::Deed, node: u64 },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -131,6 +133,9 @@ impl Action {
                 super::calling::Deed::Strikes { .. } | super::calling::Deed::StrikesHelp { .. }
             );
         }
+        if let Self::Browser { deed, .. } = self {
+            return matches!(deed, super::browsers::Deed::Dies);
+        }
         if let Self::Oversee { deed, .. } = self {
             return matches!(deed, Deed::Strikes(_));
         }
@@ -161,6 +166,7 @@ impl Action {
             Self::Call { node, .. }
             | Self::Ready { node, .. }
             | Self::Team { node, .. }
+            | Self::Browser { node, .. }
             | Self::Login { node, .. }
             | Self::Crash { node, .. }
             | Self::PowerLoss { node }
@@ -209,6 +215,7 @@ impl Action {
             Self::Call { who, .. }
             | Self::HangUp { who }
             | Self::Hold { who, .. }
+            | Self::Browser { who, .. }
             | Self::Phone { who, .. }
             | Self::Reinvited { who, .. }
             | Self::Ready { who, .. }

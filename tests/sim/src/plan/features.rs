@@ -73,6 +73,9 @@ pub struct Features {
     /// There are teams, and an alert rule.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub teams: bool,
+    /// Agents and visitors open browsers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub browsers: bool,
 }
 
 impl Features {

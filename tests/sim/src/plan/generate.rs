@@ -154,6 +154,7 @@ fn features(chance: &mut Chance) -> Features {
         video: false,
         serve_alone: Vec::new(),
         teams: false,
+        browsers: false,
     }
 }
 

@@ -3,6 +3,7 @@
 
 pub mod action;
 pub mod alone;
+pub mod browsers;
 pub mod calling;
 pub mod conversations;
 pub mod drills;
@@ -71,7 +72,8 @@ impl Plan {
             emergency::FIRST_SEED..alone::FIRST_SEED => emergency::add_to(plan),
             alone::FIRST_SEED..swarm::FIRST_SEED => alone::add_to(plan),
             swarm::FIRST_SEED..teams::FIRST_SEED => swarm::add_to(plan),
-            teams::FIRST_SEED.. => teams::add_to(plan),
+            teams::FIRST_SEED..browsers::FIRST_SEED => teams::add_to(plan),
+            browsers::FIRST_SEED.. => browsers::add_to(plan),
         }
     }
 
@@ -115,7 +117,7 @@ impl Plan {
 }
 
 fn is_known(name: &str) -> bool {
-    CALLERS.contains(&name) || AGENTS.contains(&name)
+    CALLERS.contains(&name) || AGENTS.contains(&name) || browsers::is_visitor(name)
 }
 
 /// A value as one line of JSON.

@@ -57,7 +57,7 @@ pub struct Report {
     /// What has befallen which drill in which phase.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub blows: BTreeSet<(&'static str, Phase, Blow)>,
-    /// What has happened to recorded, supervised and outgoing calls, to lone sites and to teams.
+    /// What has happened to recorded, supervised and outgoing calls, to lone sites, teams and browsers.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub overseen: BTreeSet<&'static str>,
     /// The features that have met in one call or one fault.
@@ -166,8 +166,17 @@ fn report(seed: u64, world: &World) -> Report {
         encrypted: (world.checks.srtp.legs(), world.checks.srtp.continued),
         steps: flows::steps_entered(world),
         blows: world.drills.dealt.clone(),
-        overseen: &(&world.checks.oversight.reached | &world.checks.calling.reached)
-            | &(&world.checks.alone.reached | &world.checks.teams.reached),
+        overseen: [
+            &world.checks.oversight.reached,
+            &world.checks.calling.reached,
+            &world.checks.alone.reached,
+            &world.checks.teams.reached,
+            &world.browsers.reached,
+        ]
+        .into_iter()
+        .flatten()
+        .copied()
+        .collect(),
         pairs: world.checks.meetings.pairs(),
         virtual_ms: at,
         digest: trace.digest(),

@@ -57,6 +57,7 @@ pub(super) fn settle(world: &mut World, features: &Features) -> bool {
         && in_service(world)
         && reopen(world, features)
         && await_all(world, STANDS_WITHIN, "what stands is confirmed and heard", unsettled)
+        && (!features.browsers || super::browsers::close_all(world))
         && (features.recording.is_none() || super::oversight::pauses_work(world))
         && serve(world, features)
         && features.carrier.is_none_or(|manners| trunks::keeps_working(world, manners))

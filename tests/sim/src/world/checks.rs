@@ -16,6 +16,7 @@
 //! | call flows lose nobody and no key, and end in time (F1) | [`visits`] |
 //! | a drill's fault is over by its deadline (G1) | [`super::drills`] |
 //! | an encrypted leg never goes on in clear (E1), and repeats no numbers under one key (E2) | [`super::srtp`] |
+//! | a browser's leg has sessions only on that browser's lines (E1) | [`super::lines`] |
 //! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
 //! | each recorded second has the rules of its queue (V3) | [`super::recording_rules`] |
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
@@ -431,6 +432,9 @@ fn bridged(world: &World, leg: &Leg, other: &Leg) -> Result<(), String> {
     }
     if session.spec.epoch != leg.epoch || session.at != media.local {
         return Err(format!("{id}: the session is {:?} at {:?}", session.spec.epoch, session.at));
+    }
+    if leg.line().is_some() {
+        return super::lines::reaches_browser(world, leg, session);
     }
     let at = Relay::socket(session);
     let dialog = leg.dialog().ok_or(format!("{id}: no dialog"))?;

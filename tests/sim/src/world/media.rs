@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use tandem_callcontrol::io::{Input, MediaEvent, MediaOperation, MediaReply, MediaRequest, Source};
 use tandem_cluster::ids::{LegId, NodeId};
 
-use super::{Ev, NodeInput, World, node::Node, playing::Began, relay_of, visits};
+use super::{Ev, NodeInput, World, lines, node::Node, playing::Began, relay_of, visits};
 
 /// How long nodes try to reach a relay before they have its sessions made again, in ms.
 const RELAY_AWAY: u64 = 3_000;
@@ -20,6 +20,9 @@ impl World {
     ) {
         let index = self.relays.iter().position(|relay| relay.record.id == request.relay.id);
         let index = index.expect("a known relay");
+        if let MediaOperation::Put(spec) = &request.what {
+            lines::described(self, spec);
+        }
         let (now, ticket) = (self.now, request.ticket);
         let isolated = self.isolated.contains(&node) && index != relay_of(node);
         let relay = &mut self.relays[index];
@@ -280,7 +283,7 @@ impl World {
     pub(super) fn media_tick(&mut self) {
         self.at(500, Ev::Media);
         let now = self.now;
-        let mut events = Vec::new();
+        let (mut events, spoken) = (Vec::new(), self.spoken_lines());
         let senders: Vec<(SocketAddr, Vec<SocketAddr>)> =
             self.uas.iter().map(|ua| (ua.rtp, ua.sends_to())).collect();
         let nodes = self.nodes.values().filter_map(|node| Some((node.id, node.process.as_ref()?)));
@@ -289,7 +292,7 @@ impl World {
             let cut = relay.cut_from.clone();
             let flows =
                 |remote, at| senders.iter().any(|(rtp, to)| *rtp == remote && to.contains(&at));
-            let seen = relay.judge_flows(now, flows, |owner| running.contains(&owner));
+            let seen = relay.judge_flows(now, flows, &spoken, |owner| running.contains(&owner));
             let heard = seen.into_iter().filter(|(node, ..)| !cut.contains(node));
             events.extend(heard.map(|event| (relay.record.id.clone(), event)));
         }

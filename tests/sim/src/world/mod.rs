@@ -6,6 +6,7 @@
 
 pub mod agents;
 pub mod alone;
+pub mod browsers;
 pub mod calling;
 pub mod carrier;
 pub mod center;
@@ -18,6 +19,7 @@ pub mod flows;
 mod follow;
 pub mod group;
 mod leader;
+pub mod lines;
 pub mod log;
 mod media;
 pub mod net;
@@ -195,6 +197,7 @@ enum Ev {
         epoch: Epoch,
     },
     Media,
+    Browsers,
     Judge,
     /// A lone node's journal is ready for the next entry.
     DecideAlone {
@@ -298,6 +301,8 @@ pub struct World {
     pub nodes: BTreeMap<u64, Node>,
     /// Callers and phones.
     pub uas: Vec<Ua>,
+    /// Agents and visitors whose phone is a browser.
+    pub browsers: browsers::Browsers,
     /// Datagrams for sockets at which nobody of this world listens, once a test has asked for them: it plays that device by hand.
     pub by_hand: Option<Vec<(SocketAddr, Vec<u8>)>>,
     /// The carrier of a configured trunk.
@@ -390,6 +395,7 @@ impl World {
             log: Log::new(),
             nodes: BTreeMap::new(),
             uas: Vec::new(),
+            browsers: browsers::Browsers::default(),
             by_hand: None,
             carrier: None,
             findings: None,
@@ -612,6 +618,7 @@ impl World {
                 visits::in_time(self);
                 pairs::look(self);
             }
+            Ev::Browsers => self.look_at_browsers(),
             Ev::Key { ua, call, key } => self.key_is_pressed(ua, call, key),
             Ev::Playing { relay, leg } => self.play_on(relay, leg),
             Ev::DecideAlone { node } => _ = self.decide_alone(node),

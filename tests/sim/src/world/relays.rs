@@ -8,7 +8,10 @@ use std::{
 
 use tandem_callcontrol::io::{MediaEvent, MediaOperation, MediaReply, SessionSpec};
 use tandem_cluster::{
-    calls::leg::{Endpoint, MediaDirection},
+    calls::{
+        leg::{Endpoint, MediaDirection},
+        line::LineName,
+    },
     ids::{LegEpoch, LegId},
     node::RelayRecord,
 };
@@ -34,6 +37,8 @@ pub struct Relay {
     pub incarnation: u64,
     /// Its sessions, by leg.
     pub sessions: BTreeMap<LegId, Session>,
+    /// The lines of browsers, and when each was heard last.
+    pub lines: BTreeMap<LineName, u64>,
     /// Nodes that cannot reach it.
     pub cut_from: BTreeSet<u64>,
     /// Answers this much later.
@@ -136,6 +141,7 @@ impl Relay {
             up: true,
             incarnation: 1,
             sessions: BTreeMap::new(),
+            lines: BTreeMap::new(),
             cut_from: BTreeSet::new(),
             slow: 0,
             refuses: false,
@@ -179,6 +185,7 @@ impl Relay {
         self.up = false;
         self.leaving = false;
         self.sessions.clear();
+        self.lines.clear();
         self.fences.clear();
         self.incarnation += 1;
         // Ports are handed out in another order.
@@ -224,6 +231,12 @@ impl Relay {
         if self.fences.get(&spec.leg).is_some_and(|known| spec.epoch < *known) {
             return (MediaReply::Fenced, None);
         }
+        let line_before =
+            self.sessions.get(&spec.leg).and_then(|session| session.spec.line.as_ref());
+        if spec.line.as_ref().is_some_and(|line| !self.lines.contains_key(line)) {
+            return (MediaReply::NoLine, None);
+        }
+        let has_new_line = line_before != spec.line.as_ref();
         self.note(spec.leg, spec.epoch);
         if let Some(session) = self.sessions.get_mut(&spec.leg) {
             if spec.epoch == session.spec.epoch && spec.revision < session.spec.revision {
@@ -233,7 +246,7 @@ impl Relay {
             let asked =
                 session.spec.remote != spec.remote || session.spec.direction != spec.direction;
             // A new owner is told anew whether media flows.
-            if asked || taken_over {
+            if asked || taken_over || has_new_line {
                 session.flow = Flow::Waiting { since: now };
             }
             if taken_over {
@@ -293,11 +306,12 @@ impl Relay {
     }
 
     /// What happened to sessions: `flows` says whether somebody sends from that remote to that socket,
-    /// `listens` whether a start of a node is there.
+    /// `spoken` on which lines a browser speaks, `listens` whether a start of a node is there.
     pub fn judge_flows(
         &mut self,
         now: u64,
         flows: impl Fn(SocketAddr, SocketAddr) -> bool,
+        spoken: &BTreeSet<LineName>,
         listens: impl Fn((u64, u64)) -> bool,
     ) -> Vec<(u64, LegId, LegEpoch, MediaEvent)> {
         let mut events = Vec::new();
@@ -308,12 +322,15 @@ impl Relay {
             now < session.heard + IDLE
         });
         for (leg, session) in &mut self.sessions {
-            let Some(remote) = &session.spec.remote else { continue };
-            let remote: SocketAddr = format!("{}:{}", remote.address, remote.port)
-                .parse()
-                .expect("a socket that parsed before");
-            let at = Self::socket(session);
-            let (next, event) = match (flows(remote, at), session.flow) {
+            let is_heard = match (&session.spec.line, &session.spec.remote) {
+                (Some(line), _) => self.lines.contains_key(line) && spoken.contains(line),
+                (None, Some(remote)) => {
+                    let remote = format!("{}:{}", remote.address, remote.port).parse();
+                    flows(remote.expect("a socket that parsed before"), Self::socket(session))
+                }
+                (None, None) => continue,
+            };
+            let (next, event) = match (is_heard, session.flow) {
                 (true, Flow::Flowing { .. }) => (Flow::Flowing { last: now }, None),
                 (true, _) => {
                     (Flow::Flowing { last: now }, Some(MediaEvent::Flowing { from: None }))

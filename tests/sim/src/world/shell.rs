@@ -306,6 +306,10 @@ impl World {
                 self.checks.calling.emergencies.insert(call.id, *call);
                 None
             }
+            Output::BrowserAnswered { id, result } => {
+                self.browser_is_answered(id, result);
+                None
+            }
             Output::Note(note) => {
                 let now = self.now;
                 self.node_mut(node).notes.push((now, note));

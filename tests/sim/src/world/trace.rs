@@ -115,6 +115,7 @@ impl Trace {
             | Ev::Lease { .. }
             | Ev::Register { .. }
             | Ev::Media
+            | Ev::Browsers
             | Ev::Key { .. }
             | Ev::Playing { .. }
             | Ev::DecideAlone { .. }

@@ -53,7 +53,7 @@ pub(super) async fn all_readable(lab: &Lab, token: &str, agent: &str) -> Vec<(St
     for (name, method) in calls() {
         if method.is_server_streaming() && name != "Events/Watch" {
             // These never end, and their first message has everything.
-            let request = if name == "Desk/Watch" {
+            let request = if name == "Desk/Watch" || name == "Lines/Watch" {
                 json!({"agent": agent})
             } else {
                 json!({"all_queues": true})
@@ -107,9 +107,11 @@ async fn tenants_are_apart() {
         shows(&by_owner, PLANTED).len() > 12 && !shows(&by_owner, CALLER).is_empty(),
         "the search finds nothing"
     );
-    for planted in [PLANTED, CALLER, "192.0.2.77", "lon-1"] {
+    for planted in [PLANTED, CALLER, "192.0.2.77"] {
         assert_eq!(shows(&by_other, planted), [""; 0], "{planted}");
     }
+    // A browser must know the relays at which it can open its lines.
+    assert_eq!(shows(&by_other, "lon-1"), ["Lines/Watch"]);
 
     let state = || {
         let of = |words| operator(lab, &format!("{words} --tenant {PLANTED}"));

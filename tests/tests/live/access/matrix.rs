@@ -173,7 +173,18 @@ async fn every_call_keeps_its_role() {
     assert!(tried > 3_000, "{tried}");
     assert_eq!(
         open,
-        ["Sessions/SignIn", "Sessions/ListWays", "Sessions/BeginSignOn", "Sessions/FinishSignOn"]
+        [
+            "Sessions/SignIn",
+            "Sessions/ListWays",
+            "Sessions/BeginSignOn",
+            "Sessions/FinishSignOn",
+            "Widgets/Get",
+            "Widgets/Open",
+            "Widgets/Close",
+            "Widgets/Call",
+            "Widgets/Take",
+            "Widgets/HangUp"
+        ]
     );
     lab.end();
 }

@@ -14,6 +14,7 @@ mod encryption;
 mod history;
 mod identities;
 mod kept;
+mod lines;
 mod numbers;
 mod outgoing;
 mod prompts;

@@ -89,6 +89,7 @@ impl Notation {
                 Shape::Written(Syntax::Number) => "NUMBER",
                 Shape::Written(Syntax::Host) => "HOST[:PORT]",
                 Shape::Written(Syntax::Network) => "NETWORK",
+                Shape::Written(Syntax::Origin) => "ORIGIN",
                 Shape::Written(Syntax::Fingerprint) => "SHA256",
                 Shape::OneOf(_) => "WORD",
                 Shape::Requirement => "REQUIREMENT",

@@ -106,6 +106,9 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
             word(&["192.0.2.1", "[2001:db8::1]:5070", "sip.example.net"])
         }
         Shape::Written(Syntax::Url) => word(&["https://crm.example.net/?phone={caller}"]),
+        Shape::Written(Syntax::Origin) => {
+            word(&["https://www.example.net", "https://192.0.2.1:8443"])
+        }
         Shape::Written(Syntax::Network) => word(&["192.0.2.0/24", "2001:db8::1"]),
         Shape::List(of, ..) => proptest::collection::btree_set(value(of), 1..3)
             .prop_map(|items| settings::Value::List(items.into_iter().collect()))

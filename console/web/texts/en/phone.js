@@ -1,0 +1,61 @@
+// The texts of the phone in the browser.
+
+export const phone = {
+  title: "Phone",
+  switchOn: "Use this browser as the phone",
+  switchOff: "Switch off",
+  willBeBrowser: "No phone is registered for you, so this browser will be your phone. Allow it to use the microphone.",
+  connecting: "Phone connects …",
+  ready: "Phone ready",
+  notReady: "Phone not ready",
+  rings: "Ringing",
+  inCall: "In a call",
+  muted: "Muted",
+  through: (/** @type {string} */ relay, /** @type {string} */ spare) =>
+    spare ? `through ${relay}, with ${spare} as the spare` : `through ${relay}, without a spare`,
+  answer: "Answer",
+  pickUp: "Press Answer in the bar above.",
+  mute: "Mute",
+  unmute: "Unmute",
+  keypad: "Keypad",
+  dial: "Dial",
+  headset: "Headset",
+  keysHint: "Click or type the keys. The other end hears them.",
+  useHere: "Use it here",
+  hear: "Switch sound on",
+  microphone: "Microphone",
+  speaker: "Speaker",
+  systems: "The system's choice",
+  level: "Level",
+  levelHint: "Say something. The bar moves if the microphone hears you.",
+  playTone: "Play a tone",
+  noSpeaker: "This speaker plays nothing. Plug it in, or choose another.",
+  address: (/** @type {string} */ address) =>
+    `An emergency call sends help to ${address}. If you are elsewhere, use another phone for it, and tell your administrator.`,
+  noAddress: "No address is set for your emergency calls. Tell the rescuers where you are.",
+  notInFrame: "Only the agents of the tenant who has allowed this site can work in its frame.",
+  otherUser: "Sign in as somebody else",
+  lines: "Browser's line",
+  quality: (/** @type {string} */ loss, /** @type {string} */ jitter, /** @type {string} */ trip) =>
+    `${loss} % lost, jitter ${jitter} ms${trip && `, round trip ${trip} ms`}`,
+  kinds: /** @type {Record<string, string>} */ ({
+    own: "Your own call",
+    colleague: "A colleague",
+    supervision: "Listening in",
+    emergency: "Emergency call",
+    rescuers: "Rescuers call back",
+  }),
+  problems: {
+    micDenied:
+      "The browser does not let this page use the microphone. Allow it by the symbol beside the page's address.",
+    micMissing: "No microphone is plugged in.",
+    micBusy: "The microphone does not open. Close the other program that uses it.",
+    micMuted: "The microphone is muted at the headset or in the system, so nobody hears you.",
+    noSound: "The browser plays no sound until you click on this page.",
+    notSetUp: "The cluster does not take browsers as phones yet. Ask your administrator.",
+    unreachable:
+      "The phone reaches no relay. If the browser asks about the local network, allow it. Otherwise a firewall or VPN is in the way: ask your administrator.",
+    reconnecting: "No audio arrives. The phone is connecting again, and the call is kept meanwhile.",
+    elsewhere: "Your phone is in another tab or browser.",
+  },
+};

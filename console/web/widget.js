@@ -1,0 +1,17 @@
+// "Call us": a tenant's site loads this by one script tag, and gets a button in its place.
+//
+// The button is a page of the cluster in a frame, so the site's scripts get neither the microphone nor the call.
+
+{
+  const script = /** @type {HTMLScriptElement} */ (document.currentScript);
+  const frame = document.createElement("iframe");
+  const query = {
+    number: script.dataset.number ?? "",
+    language: script.dataset.language ?? document.documentElement.lang,
+  };
+  frame.src = new URL(`/call.html?${new URLSearchParams(query)}`, script.src).href;
+  frame.allow = "microphone; autoplay";
+  frame.title = script.dataset.title ?? "Call us";
+  Object.assign(frame.style, { border: "0", width: "320px", maxWidth: "100%", height: "150px" });
+  script.after(frame);
+}

@@ -1,0 +1,76 @@
+//! `tandem widget`. A widget is two settings of its number, and this is the short way to them.
+
+use clap::{Args, Subcommand};
+use tandem_routing::settings::{
+    Change, Edit, Kind, Setting, Value,
+    number::{WIDGET_CALLS_MAX, WIDGET_ORIGINS},
+};
+
+use super::{
+    CliError, Connection,
+    connect::{Session, block_on},
+    output,
+    settings::{self, done},
+};
+
+#[derive(Debug, Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+    #[command(flatten)]
+    connection: Connection,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Give a number a widget, or replace its settings, and print the script tag for the site.
+    #[command(after_help = "Example:\n  tandem widget put 2000 --origin https://www.example.net")]
+    Put {
+        /// The number that visitors call. It must exist.
+        number: String,
+        /// A site that may show the widget, as https://www.example.net. Repeat it for more.
+        #[arg(long, required = true)]
+        origin: Vec<String>,
+        /// How many of its calls one node has at once. Without it, 20.
+        #[arg(long, value_name = "N")]
+        calls_max: Option<u64>,
+    },
+    /// Remove a number's widget. Calls that have begun go on.
+    #[command(after_help = "Example:\n  tandem widget remove 2000")]
+    Remove {
+        /// The number whose widget is removed.
+        number: String,
+    },
+}
+
+pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
+    let (form, session) = (arguments.connection.output, Session::new(&arguments.connection)?);
+    let (number, origins, calls_max) = match arguments.command {
+        Command::Put { number, origin, calls_max } => (number, Some(origin), calls_max),
+        Command::Remove { number } => (number, None, None),
+    };
+    let advice = origins.as_ref().map(|_| {
+        format!(
+            "\nPut this where the button is to stand, with the address of the console in place of CONSOLE:\n\n  \
+             <script src=\"https://CONSOLE/widget.js\" data-number=\"{number}\"></script>"
+        )
+    });
+    // Browsers show an origin with a slash behind it, and people copy that.
+    let origin = |text: String| Value::Text(text.trim_end_matches('/').into());
+    let changes = [
+        change(
+            &WIDGET_ORIGINS,
+            origins.map(|all| Value::List(all.into_iter().map(origin).collect())),
+        ),
+        change(&WIDGET_CALLS_MAX, calls_max.map(Value::Whole)),
+    ];
+    block_on(async {
+        let request = settings::request(&session, Kind::Number, number, &changes);
+        let (_, reply) = settings::change(&session, request).await?;
+        output::print(form, &reply, |reply| done(reply) + &advice.unwrap_or_default())
+    })
+}
+
+fn change(setting: &Setting, value: Option<Value>) -> Change {
+    Change { key: setting.key.to_owned(), edit: value.map_or(Edit::Reset, Edit::Set) }
+}
