@@ -43,7 +43,13 @@ export const PAGES = [
 
 export const browser = await chromium.launch({
   executablePath: "/usr/bin/chromium", // The microphone is one that beeps, and is allowed without a question.
-  args: ["--no-proxy-server", "--use-fake-device-for-media-stream", "--use-fake-ui-for-media-stream"],
+  args: [
+    "--no-proxy-server",
+    "--use-fake-device-for-media-stream",
+    "--use-fake-ui-for-media-stream",
+    // A public site may not load the widget from this machine's own addresses.
+    "--ip-address-space-overrides=127.0.0.0/8=public",
+  ],
 });
 
 export class Person {

@@ -29,7 +29,9 @@ async fn play(lab: &Lab, script: &str) -> String {
     let mut node = Command::new("node");
     node.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../console/tests").join(script));
     let pids = (0..3).map(|site| lab.cluster.node(site).unwrap().pid().to_string());
+    let relay_pids = (0..3).map(|site| lab.cluster.relay(site).unwrap().pid().to_string());
     node.envs([
+        ("RELAY_PIDS", relay_pids.collect::<Vec<_>>().join(" ")),
         ("CONSOLE", lab.cluster.web_url(0)),
         ("PASSWORD", PASSWORD.to_owned()),
         ("NODE_PIDS", pids.collect::<Vec<_>>().join(" ")),
@@ -151,6 +153,33 @@ async fn an_agent_calls_from_the_desk() {
     }
     play(lab, "calling.mjs").await;
     center.close().await;
+}
+
+// Goal: a visitor calls by the widget, and agents' browsers take, hold and transfer the call. Both ends hear each other after a
+// reload, beside a second tab, and after the loss of a relay and of a city.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_browser_is_a_phone() {
+    let lab = prepare();
+    for site in 0..3 {
+        lab.cluster
+            .put_settings(site, "relay", "line_udp_port = 7500\nline_tcp_port = 7500")
+            .unwrap();
+    }
+    let mut lab = lab.found().await;
+    let agent = |(name, site): (&str, _)| AgentSetup {
+        name: name.to_owned(),
+        site,
+        skills: Vec::new(),
+        queues: vec!["sales".to_owned()],
+    };
+    let agents = [("amy", 0), ("bob", 2)].map(agent);
+    center::configure(&lab.cluster, &[QueueSetup::new("sales", "8000", "")], &agents)
+        .await
+        .unwrap();
+    operator(&lab, "widget put 8000 --origin https://shop.example.net");
+    add_users(&lab, &["amy --role agent", "bob --role agent"]);
+    play(&lab, "phone.mjs").await;
+    lab.cluster.end();
 }
 
 // Goal: a new administrator gets to an answered call in at most 35 actions, and builds a menu with two choices in 10. The

@@ -1,0 +1,84 @@
+// A visitor calls from a shop's site, and agents answer in their browsers. Tones show who hears whom.
+
+import assert from "node:assert/strict";
+import { browser, CONSOLE, Person, run, until } from "./browser.mjs";
+import { giveVoice, hears } from "./voices.mjs";
+
+const [nodes, relays] = ["NODE_PIDS", "RELAY_PIDS"].map((name) => process.env[name].split(" ").map(Number));
+
+const relaysOf = async (person) => (await person.page.locator(".phone").getAttribute("data-relays")).split(" ");
+
+async function beginShift(name, options) {
+  const agent = await Person.signIn(name, options);
+  await giveVoice(agent.page.context(), name);
+  await agent.page.reload();
+  await agent.press("Start shift");
+  await until(`${name} has a line and a spare`, async () => (await relaysOf(agent)).length === 2);
+  return agent;
+}
+
+async function visit(site) {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: "en-GB" });
+  await giveVoice(context, "visitor");
+  const body = `<!doctype html><body><script src="${CONSOLE}/widget.js" data-number="8000"></script>`;
+  await context.route(`${site}/`, (route) => route.fulfill({ contentType: "text/html", body }));
+  const { page } = new Person(await context.newPage());
+  await page.goto(site);
+  return (await page.locator("iframe").elementHandle()).contentFrame();
+}
+
+await run(async () => {
+  const amy = await beginShift("amy", { viewport: { width: 360, height: 740 } });
+  await amy.checkPage();
+  const visitor = await visit("https://shop.example.net");
+  const talks = (agent, name) => Promise.all([hears(agent.page, "visitor"), hears(visitor, name)]);
+  await visitor.getByRole("button", { name: "Call us" }).click();
+  await amy.press("Answer");
+  await talks(amy, "amy");
+  await amy.checkPage();
+
+  for (const [stop, resume] of [
+    ["Mute", "Unmute"],
+    ["Hold", "Resume"],
+  ]) {
+    await amy.press(stop);
+    await hears(visitor);
+    await amy.press(resume);
+    await talks(amy, "amy");
+  }
+
+  const second = new Person(await amy.page.context().newPage());
+  await second.page.goto(CONSOLE);
+  await second.sees("Your phone is in another tab or browser.");
+  await talks(amy, "amy");
+  await second.page.close();
+  await amy.page.reload();
+  await talks(amy, "amy");
+
+  await until("amy has her spare line", async () => (await relaysOf(amy)).length === 2);
+  const [used, spare] = await relaysOf(amy);
+  process.kill(relays[["lon-1", "fra-1", "mil-1"].indexOf(used)], "SIGKILL");
+  await until("amy's call is on her spare line", async () => (await relaysOf(amy))[0] === spare);
+  await talks(amy, "amy");
+
+  const bob = await beginShift("bob");
+  await amy.press("Consult or transfer");
+  await amy.type("Colleague, queue or number", "bob");
+  await amy.press("Consult: bob");
+  await bob.press("Answer");
+  await Promise.all([hears(amy.page, "bob"), hears(bob.page, "amy"), hears(visitor)]);
+  await amy.press("Hand the caller over");
+  await Promise.all([talks(bob, "bob"), hears(amy.page)]);
+  await bob.checkPage();
+
+  assert.equal((await relaysOf(bob))[0], "mil-1");
+  for (const pid of [nodes[2], relays[2]]) process.kill(pid, "SIGKILL");
+  await until("bob's call has left his city", async () => (await relaysOf(bob))[0] !== "mil-1");
+  await talks(bob, "bob");
+  await bob.press("Hang up", bob.page.locator(".phone"));
+  await visitor.getByText("The call has ended.").waitFor();
+
+  const stranger = await visit("https://other.example.net");
+  await stranger.waitForLoadState();
+  assert.equal(await stranger.getByRole("button", { name: "Call us" }).count(), 0);
+});
