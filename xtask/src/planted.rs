@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 16] = [
+const ROOMS: [&str; 17] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -34,6 +34,7 @@ const ROOMS: [&str; 16] = [
     "Drills",
     "Encryption",
     "Oversight",
+    "Lines",
     "Calling",
     "Emergency",
     "Alone",

@@ -13,6 +13,7 @@ const PROMISES: &[(&str, &str)] = &[
     ("[Chats, e-mails and tasks]", "channels::chats_outlive_the_node_where_they_came_in"),
     ("[Call flows]", "flows::journeys::callers_hear_their_flows"),
     ("Ordinary SIP phones", "conversations::peers::baresip_and_kamailio"),
+    ("[A phone in the browser]", "console::a_browser_is_a_phone"),
     ("[Calling out]", "conversations::outgoing::agents_call_out"),
     ("[Emergency calls]", "conversations::outgoing_kills::outgoing_calls_outlive_nodes_and_relays"),
     ("[Trunks]", "trunks::a_carrier_demands_everything"),
