@@ -347,6 +347,7 @@ key = "node.key"
     fn key_lists_are_complete() {
         let mut settings = parse(GOOD).expect("good settings");
         settings.relay.public_media_address = Some([198, 51, 100, 7].into());
+        (settings.relay.line_udp_port, settings.relay.line_tcp_port) = (Some(7500), Some(443));
         settings.tls.relay_cert = Some("r.pem".into());
         settings.tls.relay_key = Some("r.key".into());
         let text = toml::to_string(&settings).expect("plain values");

@@ -38,7 +38,7 @@ fn moment(text: &str) -> Result<(Timestamp, Timestamp), String> {
             midnight(date).zip(next.and_then(midnight))
         }
         None => {
-            let time = text.parse::<civil::Time>().ok().filter(|_| !text.contains('-'));
+            let time = if text.contains('-') { None } else { text.parse::<civil::Time>().ok() };
             let at = time.map(|time| now.date().to_datetime(time));
             let at = at.or_else(|| text.replace(' ', "T").parse::<civil::DateTime>().ok());
             at.and_then(zoned).map(|at| (at.clone(), at))

@@ -93,9 +93,10 @@ pub(super) fn document() -> Result<String, std::fmt::Error> {
         )?;
         writeln!(text, "queues = {queues:?}\nskills = {{ {} }}", skills.join(", "))?;
     }
+    // A drill does not take away the only site that has agents for a queue, so the supervisor could serve the widget's too.
     writeln!(
         text,
-        "[[agent]]\nname = {SUPERVISOR:?}\ndisplay_name = \"Sam Laurent\"\nsite = \"par\"\nteam = \"paris\""
+        "[[agent]]\nname = {SUPERVISOR:?}\ndisplay_name = \"Sam Laurent\"\nsite = \"par\"\nteam = \"paris\"\nqueues = [\"website\"]"
     )?;
     writeln!(
         text,
