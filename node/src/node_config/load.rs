@@ -327,6 +327,8 @@ shared_url = "https://tandem.example.net"
 trusted_proxies = ["192.0.2.0/24"]
 cert = "web.pem"
 key = "web.key"
+turn_urls = ["turn:turn.example.net:3478"]
+turn_secret = "shared with the server"
 "#;
 
     fn error(text: &str) -> String {
@@ -372,7 +374,7 @@ key = "web.key"
             ("lease_ms =", "leese_ms =", ["line 20", "[cluster]", "nearest is \"lease_ms\""]),
             ("[api]", "[apy]", ["line 26", "apy", "nearest is \"api\""]),
             ("calls_max", "call_max", ["line 48", "[sip.trunk]", "nearest is \"calls_max\""]),
-            ("workers =", "wokers =", ["line 70", "[relay]", "nearest is \"workers\""]),
+            ("workers =", "wokers =", ["line 72", "[relay]", "nearest is \"workers\""]),
         ] {
             let message = error(&FULL.replacen(from, to, 1));
             for part in parts {
