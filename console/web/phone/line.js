@@ -4,6 +4,8 @@
 
 const CONNECT_WITHIN_MS = 8_000;
 const KEY_MS = 120;
+/** Firefox says "disconnected" after one lost check, and sends the next within 6 s. */
+const DISCONNECTED_MS_MAX = 7_000;
 
 export class Line {
   /** Empty until the relay has answered. */
@@ -13,8 +15,14 @@ export class Line {
   /** When its audio last came, and since when it had come without a break. */
   heardMs = 0;
   heardSinceMs = 0;
+  /** When a packet was last counted. Those of a held key bring no audio. */
+  packetMs = 0;
   /** When a node last listed it. */
   listedMs = 0;
+  /** Since when the node has named it as the call's line; 0 while it does not. */
+  namedMs = 0;
+  #upMs = 0;
+  #packets = 0;
   #audio = new Audio();
   #timestamp = -1;
   /** @type {MediaStreamTrack | null} */
@@ -51,19 +59,33 @@ export class Line {
       this.connection.addEventListener("connectionstatechange", () => this.isUp && resolve(undefined));
       if (this.isUp) resolve(undefined);
     });
-    this.connectedMs = performance.now();
+    this.connectedMs = this.#upMs = performance.now();
   }
 
   get isUp() {
     return this.connection.connectionState === "connected";
   }
 
+  /** @param {number} nowMs */
+  isLost(nowMs) {
+    const mayComeBack = this.connection.connectionState === "disconnected" && nowMs - this.#upMs < DISCONNECTED_MS_MAX;
+    return !this.isUp && !mayComeBack;
+  }
+
+  async countPackets() {
+    for (const { type, packetsReceived } of (await this.receiver.getStats()).values()) {
+      if (type !== "inbound-rtp" || !(packetsReceived > this.#packets)) continue;
+      [this.#packets, this.packetMs] = [packetsReceived, performance.now()];
+    }
+  }
+
   /**
-   * Notes whether audio has come since the last look.
+   * Notes whether it is connected, and whether audio has come since the last look.
    * @param {number} nowMs
    * @param {number} breakMs The silence after which audio counts as new.
    */
   listen(nowMs, breakMs) {
+    if (this.isUp) this.#upMs = nowMs;
     const timestamp = this.receiver.getSynchronizationSources()[0]?.rtpTimestamp ?? this.#timestamp;
     if (timestamp === this.#timestamp) return;
     if (nowMs - this.heardMs > breakMs) this.heardSinceMs = nowMs;
@@ -75,15 +97,21 @@ export class Line {
    * @param {string} speaker Empty for the system's.
    */
   async play(speaker) {
-    // A headset that has been unplugged is not found, and the system's speaker takes its place.
+    // A headset that has been unplugged is not found, and the system's speaker takes its place. Safari refuses both
+    // outside a click, and the sound must not wait for one.
     if (this.#audio.setSinkId && this.#audio.sinkId !== speaker)
-      await this.#audio.setSinkId(speaker).catch(() => this.#audio.setSinkId(""));
+      await this.#audio
+        .setSinkId(speaker)
+        .catch(() => this.#audio.setSinkId(""))
+        .catch(() => {});
     await this.#audio.play();
   }
 
   /** @param {boolean} isHeard */
   setHeard(isHeard) {
     this.#audio.volume = isHeard ? 1 : 0;
+    // An iPhone lets no script set the volume.
+    this.#audio.muted = !isHeard;
   }
 
   /** @param {MediaStreamTrack | null} microphone */

@@ -53,10 +53,11 @@ export class Lines {
     this.names = JSON.parse(ofTab.getItem(key) ?? "[]");
   }
 
-  /** The connected lines, the best first. */
+  /** The lines that have connected, the best first. One whose connection is in doubt comes last. */
   get ready() {
     const rank = (/** @type {Line} */ { relay }) => (this.#order.includes(relay) ? this.#order.indexOf(relay) : 99);
-    return this.all.filter((line) => line.connectedMs > 0).sort((one, other) => rank(one) - rank(other));
+    const connected = this.all.filter((line) => line.connectedMs > 0);
+    return connected.sort((one, other) => Number(other.isUp) - Number(one.isUp) || rank(one) - rank(other));
   }
 
   /**
@@ -69,7 +70,7 @@ export class Lines {
     this.#order = state.relays.map(({ name }) => name);
     for (const line of this.ready) {
       if (!this.#port.listsLines || state.cut_off || state.lines.includes(line.name)) line.listedMs = nowMs;
-      if (isBusy(line) || (line.isUp && !this.#isUnlisted(line, nowMs))) continue;
+      if (isBusy(line) || !(line.isLost(nowMs) || this.#isUnlisted(line, nowMs))) continue;
       if (line.listedMs === 0) this.#fail(line.relay);
       this.drop(line);
     }

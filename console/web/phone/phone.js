@@ -138,7 +138,8 @@ export class Phone {
 
   /** Whether audio comes now, whatever the nodes show. */
   get isSpokenTo() {
-    return this.#lines.ready.some((line) => performance.now() - line.heardMs < DEAF_AFTER_MS && line.heardMs > 0);
+    const lastMs = Math.max(0, ...this.#lines.ready.flatMap((line) => [line.heardMs, line.packetMs]));
+    return lastMs > 0 && performance.now() - lastMs < DEAF_AFTER_MS;
   }
 
   /** Closes its lines. A call waits for the next page. */
@@ -155,6 +156,7 @@ export class Phone {
     for (const line of this.#lines.ready) line.listen(nowMs, SPOKEN_TO_MS);
     const isElsewhere = this.#isElsewhere(nowMs);
     const { ringing, talking } = isElsewhere ? {} : this.#calls(nowMs);
+    for (const line of this.#lines.ready) line.namedMs = line.name === talking?.lines[0] ? line.namedMs || nowMs : 0;
     const isMuted = !!talking && ofTab.getItem(`${this.#key} muted`) === talking.id;
     this.#microphone.tend(!!(ringing ?? talking), nowMs);
     if (this.#microphone.track) this.#microphone.track.enabled = !isMuted;
@@ -247,9 +249,13 @@ export class Phone {
     return (named && heard.includes(named) ? named : newest) ?? named ?? ready[0];
   }
 
-  /** @type {(line: Line, nowMs: number) => boolean} */
-  #isDeaf = (line, nowMs) =>
-    this.#hasSound && nowMs - Math.max(line.heardMs, line.connectedMs, this.#own?.sinceMs ?? nowMs) > DEAF_AFTER_MS;
+  /**
+   * The node may show a move before the first packet comes, so a spare line's time begins when it is named.
+   * @type {(line: Line, nowMs: number) => boolean}
+   */
+  #isDeaf = ({ heardMs, packetMs, connectedMs, namedMs }, nowMs) =>
+    this.#hasSound &&
+    nowMs - Math.max(heardMs, packetMs, connectedMs, namedMs, this.#own?.sinceMs ?? nowMs) > DEAF_AFTER_MS;
 
   /**
    * The browser speaks wherever it is spoken to.
@@ -288,6 +294,8 @@ export class Phone {
   #keep(call, nowMs) {
     const carrying = this.#lineOf(call, nowMs);
     if (!carrying) return;
+    // A line that closes meanwhile has nothing to count.
+    if (this.#isDue("count", nowMs)) carrying.countPackets().catch(() => {});
     // The way to the relay has failed, which its node cannot notice for seconds.
     if (call.lines[0] === carrying.name && this.#isDeaf(carrying, nowMs)) return this.#lines.drop(carrying);
     const names = [...new Set([carrying, ...this.#lines.ready])].map(({ name }) => name);
