@@ -19,7 +19,9 @@ pub struct ReceiveStatistics {
     finished_received: u64,
     finished_lost: u64,
     last_arrival: Option<MonotonicTime>,
-    largest_gap_us: u64,
+    largest_gap_us: u32,
+    /// The sum of the estimates of jitter at each packet, in samples. One estimate remembers only the last 16 packets.
+    jitter_sum: u32,
 }
 
 /// The totals, as they enter a contact's record.
@@ -29,7 +31,7 @@ pub struct ReceiveTotals {
     pub received: u64,
     /// Packets expected and not received; duplicates of others may hide some.
     pub lost: u64,
-    /// Interarrival jitter of the current source, in microseconds.
+    /// The mean of the interarrival jitter, in microseconds.
     pub jitter_us: u32,
     /// Longest time between two packets, in microseconds.
     pub largest_gap_us: u64,
@@ -39,11 +41,15 @@ impl ReceiveStatistics {
     /// Counts a packet that was accepted at `now`.
     pub fn record(&mut self, now: MonotonicTime, ssrc: Ssrc, sequence: u16, timestamp: RtpTime) {
         if let Some(last) = self.last_arrival {
-            self.largest_gap_us = self.largest_gap_us.max(now.micros_since(last));
+            self.largest_gap_us =
+                self.largest_gap_us.max(u32::try_from(now.micros_since(last)).unwrap_or(u32::MAX));
         }
         self.last_arrival = Some(now);
         match &mut self.current {
-            Some(source) if source.ssrc == ssrc => source.record(now, sequence, timestamp),
+            Some(source) if source.ssrc == ssrc => {
+                source.record(now, sequence, timestamp);
+                self.jitter_sum = self.jitter_sum.saturating_add(source.jitter());
+            }
             _ => {
                 self.finish_current();
                 self.current = Some(SourceStatistics::new(now, ssrc, sequence, timestamp));
@@ -63,14 +69,17 @@ impl ReceiveStatistics {
 
     /// Totals over all sources.
     pub fn totals(&self) -> ReceiveTotals {
-        let (received, lost, jitter) = self.current.as_ref().map_or((0, 0, 0), |source| {
-            (source.received(), source.lost().max(0) as u64, source.jitter())
-        });
+        let (received, lost) = self
+            .current
+            .as_ref()
+            .map_or((0, 0), |source| (source.received(), source.lost().max(0) as u64));
+        let received = self.finished_received + received;
+        let jitter_us = micros_of_samples(self.jitter_sum.into()) / received.max(1);
         ReceiveTotals {
-            received: self.finished_received + received,
+            received,
             lost: self.finished_lost + lost,
-            jitter_us: u32::try_from(micros_of_samples(u64::from(jitter))).unwrap_or(u32::MAX),
-            largest_gap_us: self.largest_gap_us,
+            jitter_us: u32::try_from(jitter_us).unwrap_or(u32::MAX),
+            largest_gap_us: self.largest_gap_us.into(),
         }
     }
 
