@@ -169,6 +169,9 @@ impl Core {
             // The other party's audio arrives at the old session until its owner has read of the move.
             let until = if still_works { now.instant + OLD_SESSION_STAYS } else { now.instant };
             self.remove_session_on_line(from, leg, (until > now.instant).then_some(until));
+        } else {
+            // The new line may be one of the relay's next process, which must not send the old stream (M1).
+            leg.media.begin_stream(now, leg.epoch, &mut self.prng);
         }
         self.sync_media(leg);
         if leg.is_established() {
