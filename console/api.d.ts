@@ -1,6 +1,9 @@
 // Generated from api.proto by `UPDATE=1 cargo test -p tandem-node types`.
 export interface CallRequest { agent: string; number?: string; to_agent?: string; to_queue?: string; contact?: string; queue: string; idempotency_key: string; tenant: string; }
 export interface CallReply { id: string; }
+export interface PickUpRequest { agent: string; from: string; idempotency_key: string; tenant: string; }
+export interface ListRingingReply { as_of?: AsOf; calls: RingingCall[]; }
+export interface RingingCall { agent: string; caller: string; queue: string; }
 export interface DialTestRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; number: string; queue: string; }
 export interface DialTestReply { as_of?: AsOf; verdict: string; reason: string; to: string; queue: string; shown_number: string; trunks: string[]; length_max_ms: number; dial_region: string; extension: string; }
 export interface AgentsListRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; agent: string; }
@@ -67,6 +70,7 @@ export interface DeskQueue { name: string; waiting: number; outcomes: string[]; 
 export interface DirectoryRequest { agent: string; tenant: string; search: string; }
 export interface DirectoryReply { agents: Colleague[]; queues: DeskQueue[]; }
 export interface DeskChoicesRequest { agent: string; tenant: string; }
+export interface DeskDayRequest { agent: string; tenant: string; from_utc_ms: number; }
 export interface DeskChoices { break_reasons: string[]; flows: string[]; has_lines: boolean; emergency_address: string; }
 export interface CallerHistoryRequest { id: string; tenant: string; }
 export interface CallerHistoryReply { note: string; earlier: ContactRecord[]; incomplete: boolean; }
@@ -175,7 +179,9 @@ export interface Contact { id: string; queue: string; state: string; agent: stri
 export interface Visit { flow: string; step: string; language: string; attributes: Record<string, string>; rating: number; voicemail_ms?: number; continued_as: string; }
 export interface TrailMark { at_ms: number; kind: string; text: string; flow: string; step: string; }
 export interface Voicemail { contact: string; length_ms: number; audio: string; caller: string; }
-export interface Conversation { state: string; agent: string; outside: boolean; queue: string; party_state: string; }
+export interface Conversation { state: string; agent: string; outside: boolean; queue: string; party_state: string; party: string; guests: Guest[]; }
+export interface Guest { party: string; agent: string; }
+export interface DropPartyRequest { id: string; party: string; idempotency_key: string; tenant: string; }
 export interface ThirdPartyRequest { id: string; agent?: string; queue?: string; number?: string; idempotency_key: string; tenant: string; }
 export interface ConversationRequest { id: string; idempotency_key: string; tenant: string; }
 export interface ConversationReply { }
@@ -451,7 +457,7 @@ export interface OpenLineReply { line: string; answer: string; }
 export interface LineCallRequest { agent: string; tenant: string; call: string; lines: string[]; }
 export interface CallForHelpRequest { agent: string; tenant: string; number: string; lines: string[]; }
 export interface LineReply { call: string; }
-export interface WidgetRequest { number: string; secret: string; relay: string; offer: string; call: string; lines: string[]; }
+export interface WidgetRequest { number: string; secret: string; relay: string; offer: string; call: string; lines: string[]; claims: string; }
 export interface LineQuality { agent: string; relay: string; loss_percent: number; jitter_ms: number; round_trip_ms?: number; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
@@ -522,6 +528,7 @@ export interface Calls {
   "Conversations.AskForHelp": [ConversationRequest, ConversationReply];
   "Conversations.Collect": [CollectDigitsRequest, ConversationReply];
   "Conversations.Consult": [ThirdPartyRequest, ConversationReply];
+  "Conversations.Drop": [DropPartyRequest, ConversationReply];
   "Conversations.Hold": [ConversationRequest, ConversationReply];
   "Conversations.Join": [ConversationRequest, ConversationReply];
   "Conversations.PauseRecording": [ConversationRequest, ConversationReply];
@@ -532,6 +539,7 @@ export interface Calls {
   "Conversations.Transfer": [ThirdPartyRequest, ConversationReply];
   "Desk.CallerHistory": [CallerHistoryRequest, CallerHistoryReply];
   "Desk.Choices": [DeskChoicesRequest, DeskChoices];
+  "Desk.Day": [DeskDayRequest, AgentInterval];
   "Desk.Directory": [DirectoryRequest, DirectoryReply];
   "Desk.DisplayNames": [DisplayNamesRequest, DisplayNamesReply];
   "Desk.Watch": [WatchDeskRequest, DeskState];
@@ -540,6 +548,8 @@ export interface Calls {
   "Dialling.ListAbandoned": [AgentsListRequest, SearchContactsReply];
   "Dialling.ListEmergencyCalls": [ListEmergencyCallsRequest, ListEmergencyCallsReply];
   "Dialling.ListPromises": [AgentsListRequest, ListPromisesReply];
+  "Dialling.ListRinging": [AgentsListRequest, ListRingingReply];
+  "Dialling.PickUp": [PickUpRequest, CallReply];
   "Dialling.Promise": [PromiseRequest, PromiseReply];
   "Dialling.Test": [DialTestRequest, DialTestReply];
   "Drills.List": [ListDrillsRequest, ListDrillsReply];

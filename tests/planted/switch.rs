@@ -26,6 +26,7 @@ pub enum Room {
     Encryption,
     Oversight,
     Lines,
+    Parties,
     Calling,
     Emergency,
     Alone,

@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 17] = [
+const ROOMS: [&str; 18] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -35,6 +35,7 @@ const ROOMS: [&str; 17] = [
     "Encryption",
     "Oversight",
     "Lines",
+    "Parties",
     "Calling",
     "Emergency",
     "Alone",

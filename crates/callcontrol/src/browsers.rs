@@ -10,7 +10,7 @@ use tandem_routing::{entity::SiteState, name::Name};
 
 use crate::{
     CallControl,
-    io::{BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, Now, Output},
+    io::{BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, Now, Output, WidgetCall},
     leg::Kind,
     limits::LEGS_MAX,
 };
@@ -66,8 +66,8 @@ impl CallControl {
             BrowserWish::CallForHelp { user, account } => {
                 self.emergency_from_browser(now, id, (user, *account), lines)
             }
-            BrowserWish::CallNumber { called, calls_max } => {
-                self.call_from_widget(now, id, (called, calls_max), lines)
+            BrowserWish::CallNumber { call, calls_max } => {
+                self.call_from_widget(now, id, (call, calls_max), lines)
             }
         };
         if let Some(result) = progress.transpose() {
@@ -83,7 +83,7 @@ impl CallControl {
         &mut self,
         now: Now,
         id: BrowserRequestId,
-        (called, calls_max): (Name, usize),
+        (call, calls_max): (WidgetCall, usize),
         lines: Vec<Line>,
     ) -> Progress {
         let first = lines.first().ok_or(BrowserRefusal::NoLine)?.name.clone();
@@ -91,7 +91,7 @@ impl CallControl {
         if let Some((leg, _)) = self.widget_calls.by_caller.get(&first.holder) {
             return Ok(Some(*leg));
         }
-        if self.widget_calls.counts.get(&called).is_some_and(|count| *count >= calls_max) {
+        if self.widget_calls.counts.get(&call.called).is_some_and(|count| *count >= calls_max) {
             return Err(BrowserRefusal::Busy);
         }
         if self.legs.len() >= LEGS_MAX
@@ -101,9 +101,8 @@ impl CallControl {
             return Err(BrowserRefusal::NotHere);
         }
         let leg = self.core.next_leg_id().ok_or(BrowserRefusal::NotHere)?;
-        self.widget_calls.add(first.holder, leg, called.clone());
-        let new =
-            self.core.leg_from_browser(now, (leg, Kind::Caller(None)), id, first, Some(called));
+        self.widget_calls.add(first.holder, leg, call.called.clone());
+        let new = self.core.leg_from_browser(now, (leg, Kind::Caller(None)), id, first, Some(call));
         self.insert(new);
         self.with_leg(leg, |core, leg| core.browser_takes(now, leg, lines));
         Ok(None)

@@ -6,6 +6,8 @@
 //! `samples/` keeps encoded examples of every version.
 
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tandem_flow::trail::Personal;
 use tandem_routing::{
     command::{DeclineCause, Reply as QueueReply},
     digest::Digest,
@@ -188,6 +190,10 @@ pub enum Command {
     Alert(Box<AlertCommand>),
     /// Saved reports, and the server that mails them.
     SavedReport(Box<SavedReportCommand>),
+    /// Rings an agent's phone for a call that rings at this colleague, or else for the one that has rung longest.
+    PickUp { tenant: TenantId, agent: Name, from: Option<Name> },
+    /// Admits a widget's caller, of whom the tenant's site has said more than a number.
+    AdmitKnownCall(Box<KnownCall>),
 }
 
 impl Command {
@@ -333,6 +339,13 @@ pub struct AdmitCall {
 pub struct Ringing {
     /// The early dialog, with the phone's tag.
     pub dialog: DialogRecord,
+}
+
+/// An incoming call that begins with attributes, as if a flow had set them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownCall {
+    pub call: AdmitCall,
+    pub attributes: BTreeMap<String, Personal>,
 }
 
 /// A phone has been answered.

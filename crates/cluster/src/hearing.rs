@@ -6,6 +6,7 @@
 //! |third party rings or is waited for|music|ring-back, early media or music||
 //! |consultation|music|third party|agent, or music while held|
 //! |three-way|agent, third party|caller, third party|caller, agent|
+//! |briefing|music|the briefing||
 //! |notice of the recording|the notice|ring-back||
 //! |collecting digits|the flow|music||
 //! |outside|third party||caller|
@@ -13,9 +14,12 @@
 //!
 //! If the agent's phone made a second call, it consults on that leg. Its first leg then stays bridged with the caller, and
 //! the phone itself holds or resumes that call.
+//!
+//! Guests hear each other, and all who are in their [`Company`]. Then that party hears them in place of music.
 
 use crate::{
     calls::{
+        conference::Company,
         conversation::{Party, Purpose, Stage, ThirdParty},
         leg::{Leg, LegPhase, LegRole, MediaDirection},
     },
@@ -29,6 +33,9 @@ impl Machine {
     /// The goal of an established leg; `None` when its caller and agent simply talk.
     pub(crate) fn conversation_goal(&self, leg: &Leg) -> Option<Goal> {
         let is_caller = leg.role == LegRole::Caller;
+        if let Some(briefing) = self.briefing_of(leg) {
+            return Some(Goal::Brief(Box::new(briefing)));
+        }
         match self.aside_of(leg.contact) {
             Some(Aside::Notice) if !is_caller => return Some(Goal::RingBack),
             Some(_) => return Some(Goal::Treat),
@@ -37,6 +44,15 @@ impl Machine {
         let third = match self.conversations().get(&leg.contact)?.stage {
             Stage::Talking => return None,
             Stage::Holding => return Some(if is_caller { Goal::Treat } else { Goal::Silence }),
+            Stage::Briefing { .. } => {
+                return Some(if is_caller { Goal::Treat } else { Goal::Silence });
+            }
+            Stage::Outside(party) if !self.guests_of(leg.contact).is_empty() => {
+                let caller = self.callers_leg(leg.contact).map(|leg| leg.id);
+                return Some(
+                    self.confer(leg, &self.with_guests(leg.contact, [caller, Some(party)])),
+                );
+            }
             Stage::Outside(party) => {
                 let other =
                     if is_caller { self.legs().get(&party) } else { self.callers_leg(leg.contact) };
@@ -50,10 +66,13 @@ impl Machine {
             Stage::Returning(_) => return Some(Goal::RingBack),
             Stage::Third(third) => third,
         };
+        let circle = self.circle(leg.contact, third);
+        if circle.contains(&leg.id) {
+            return Some(self.confer(leg, &circle));
+        }
         let agent = third.second_call.or_else(|| Some(self.agents_leg(leg.contact)?.id));
         let consults = Some(leg.id) == agent || Some(leg.id) == third.party.leg();
         Some(match third.purpose {
-            Purpose::ThreeWay if consults || is_caller => self.three_way(leg, agent, third),
             Purpose::Consult if !consults && third.second_call.is_some() => return None,
             _ if is_caller => Goal::Treat,
             _ if Some(leg.id) == agent => self.hears_third(third.party),
@@ -96,12 +115,33 @@ impl Machine {
         self.bridge_to(agent)
     }
 
+    /// The legs that all hear each other: those of a three-way call, or the guests and their company.
+    pub(crate) fn circle(&self, id: ContactId, third: ThirdParty) -> Vec<LegId> {
+        let [caller, agent] = [self.callers_leg(id), self.agents_leg(id)].map(|leg| Some(leg?.id));
+        let speaker = third.second_call.or(agent);
+        match (third.purpose, self.company_of_guests(id)) {
+            (Purpose::ThreeWay, _) => self.with_guests(id, [caller, speaker, third.party.leg()]),
+            (_, None) => Vec::new(),
+            (_, Some(Company::Agent)) => self.with_guests(id, [speaker, third.party.leg()]),
+            (Purpose::Consult, Some(Company::Caller)) if speaker != agent => {
+                self.with_guests(id, [caller, agent])
+            }
+            (_, Some(Company::Caller)) => self.with_guests(id, [caller]),
+        }
+    }
+
+    fn with_guests(
+        &self,
+        id: ContactId,
+        legs: impl IntoIterator<Item = Option<LegId>>,
+    ) -> Vec<LegId> {
+        legs.into_iter().flatten().chain(self.guests_of(id).iter().copied()).collect()
+    }
+
     /// A party whose phone holds the call is left out, or the others would hear that phone's music.
-    fn three_way(&self, leg: &Leg, agent: Option<LegId>, third: ThirdParty) -> Goal {
-        let caller = self.callers_leg(leg.contact).map(|leg| leg.id);
-        let others =
-            [caller, agent, third.party.leg()].into_iter().filter(|other| *other != Some(leg.id));
-        let heard = others.filter_map(|other| self.bridge_to(other));
+    fn confer(&self, leg: &Leg, circle: &[LegId]) -> Goal {
+        let others = circle.iter().filter(|other| **other != leg.id);
+        let heard = others.filter_map(|other| self.bridge_to(Some(*other)));
         Goal::Confer(heard.filter(|bridge| !is_deaf(bridge.media.direction)).collect())
     }
 
@@ -116,7 +156,9 @@ impl Machine {
             media.is_some_and(|media| is_deaf(media.direction))
         };
         match self.conversations().get(&contact).map_or(&Stage::Talking, |row| &row.stage) {
-            Stage::Talking
+            Stage::Third(_) if self.company_of_guests(contact) == Some(Company::Caller) => false,
+            Stage::Briefing { .. }
+            | Stage::Talking
             | Stage::Third(ThirdParty {
                 purpose: Purpose::Consult, second_call: Some(_), ..
             }) => by_phone(),

@@ -48,6 +48,8 @@ pub(crate) enum Expiry {
     Announcement(TenantId),
     /// A pause of the recording ends by itself.
     Pause(ContactId),
+    /// An agent has heard their briefing.
+    Briefing(ContactId),
 }
 
 /// Order of takeover.
@@ -173,13 +175,7 @@ impl Indexing<Leg> for Indexed {
         for leg in legs.iter() {
             by_owner.entry(leg.owner).or_default().push((Urgency::of(leg), leg.id));
         }
-        let offer = |leg: &Leg| match leg.role {
-            LegRole::Agent { offer, .. } => Some((offer, leg.id)),
-            LegRole::Caller
-            | LegRole::Outside
-            | LegRole::SecondCall { .. }
-            | LegRole::Supervisor { .. } => None,
-        };
+        let offer = |leg: &Leg| Some((leg.role.offer()?, leg.id));
         index.legs_by_owner =
             by_owner.into_iter().map(|(owner, legs)| (owner, legs.into_iter().collect())).collect();
         index.legs_by_contact = legs.iter().map(|leg| (leg.contact, leg.id)).collect();
@@ -199,6 +195,13 @@ impl IndexingRows<Leg> for Indexed {
 }
 
 impl Index {
+    /// The legs whose phones ring, in no order.
+    pub(crate) fn ringing_legs(&self) -> impl Iterator<Item = LegId> {
+        let ringing =
+            |legs| BTreeSet::iter(legs).take_while(|(urgency, _)| *urgency == Urgency::Ringing);
+        self.legs_by_owner.values().flat_map(ringing).map(|(_, leg)| *leg)
+    }
+
     /// Legs of a contact, in id order.
     pub(crate) fn legs_of(&self, contact: ContactId) -> impl Iterator<Item = LegId> {
         let from = (contact, LegId::default());
@@ -231,7 +234,7 @@ impl Index {
     }
 
     pub(crate) fn add_conversation(&mut self, row: &Conversation) {
-        self.expiries.extend(returning(row));
+        self.expiries.extend(end_of_stage(row));
         match row.third().map(|third| third.party) {
             Some(Party::Queued(waiting)) => _ = self.consultations.insert(waiting, row.contact),
             Some(Party::Ringing { until, .. }) => {
@@ -242,7 +245,7 @@ impl Index {
     }
 
     pub(crate) fn remove_conversation(&mut self, row: &Conversation) {
-        if let Some(expiry) = returning(row) {
+        if let Some(expiry) = end_of_stage(row) {
             self.expiries.remove(&expiry);
         }
         match row.third().map(|third| third.party) {
@@ -504,9 +507,10 @@ fn deserted(leg: &Leg) -> Option<(ClusterTime, Expiry)> {
     }
 }
 
-fn returning(row: &Conversation) -> Option<(ClusterTime, Expiry)> {
+fn end_of_stage(row: &Conversation) -> Option<(ClusterTime, Expiry)> {
     match &row.stage {
         Stage::Returning(it) => Some((it.until, Expiry::Return(row.contact))),
+        Stage::Briefing { until } => Some((*until, Expiry::Briefing(row.contact))),
         _ => None,
     }
 }

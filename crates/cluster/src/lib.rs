@@ -50,3 +50,5 @@ mod prompt_users;
 mod rejection;
 mod rows;
 mod since;
+
+pub use apply::pickup::PICKUP_CODE;

@@ -316,6 +316,17 @@ pub const SUPERVISORS_MAX: usize = 4;
 
 const _: () = assert!(SUPERVISORS_MAX <= tandem_rtp::limits::PEERS_MAX);
 
+/// Parties of one call, with the caller and the agent. Supervisors do not count.
+/// At the limit: the agent can call nobody else.
+pub const PARTIES_MAX: usize = 5;
+
+const _: () =
+    assert!(PARTIES_MAX <= tandem_rtp::limits::PEERS_MAX, "each hears the others and a supervisor");
+
+/// How long a caller waits for their agent's briefing, in milliseconds.
+/// At the limit: the briefing is cut off.
+pub const BRIEFING_MS_MAX: u64 = 10_000;
+
 /// Agents, holds and waits that a recording notes.
 /// At the limit: later ones are not marked.
 pub const SCENES_MAX: usize = 200;

@@ -34,6 +34,7 @@ use crate::{
     },
     calls::{
         binding::{Binding, Credential},
+        conference::Conference,
         conversation::Conversation,
         leg::Leg,
         passed::Passed,
@@ -252,6 +253,7 @@ machine_tables! {
             mail_server: MailServer { alone: Read, erasure: NoCaller, index: Plain, call: None },
             former_cluster: FormerCluster { alone: Read, erasure: NoCaller, index: Plain, call: None },
             latest_qualities: LatestQuality { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            conferences: Conference { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Removed, Told) },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -2,7 +2,7 @@
 
 use tandem_flow::trail::{Mark, Personal};
 use tandem_routing::{
-    entity::ContactState,
+    entity::{Choice, ContactState},
     name::{CallerNumber, Name},
     settings::{self, Answering, Kind},
     time::{ClusterTime, Millis},
@@ -28,7 +28,7 @@ use crate::{
 pub struct SipView {
     /// What a phone that rings displays.
     pub shown: Option<Shown>,
-    /// The caller whom an agent has taken over from a colleague. The phone displays that colleague until it is told.
+    /// The caller whom an agent has taken over from a colleague, or picked up. The phone displays somebody else until it is told.
     pub connected: Option<Box<(CallerNumber, Shown)>>,
     /// True while this leg rings for a flow's `transfer`.
     pub is_forwarded: bool,
@@ -179,15 +179,16 @@ impl Machine {
     }
 
     fn connected(&self, leg: &Leg) -> Option<(CallerNumber, Shown)> {
-        let (LegRole::Agent { offer: own, .. }, Some(invitation)) = (leg.role, &leg.invitation)
-        else {
-            return None;
+        let (own, contact) = (leg.role.offer()?, self.queue.contacts().get(&leg.contact)?);
+        let shows_another = match &leg.invitation {
+            Some(invitation) => invitation.caller != contact.caller,
+            // The phone displays the code that it has dialled.
+            None => contact.decision.as_ref().is_some_and(|decision| {
+                (decision.offer, decision.choice) == (own, Choice::PickedUp)
+            }),
         };
-        let contact = self.queue.contacts().get(&leg.contact)?;
         match contact.state {
-            ContactState::Connected { offer, since, .. }
-                if offer == own && invitation.caller != contact.caller =>
-            {
+            ContactState::Connected { offer, since, .. } if offer == own && shows_another => {
                 Some((contact.caller.clone(), self.shown(leg, since)?))
             }
             _ => None,

@@ -8,12 +8,13 @@
 use tandem_routing::{
     command::DeclineCause,
     versions::{
-        ACCESS_SINCE, ALONE_SINCE, CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE,
-        EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE,
-        HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE,
-        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PROMPTS_SINCE,
-        REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE,
-        STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        ACCESS_SINCE, ALONE_SINCE, CLAIMS_SINCE, CONFERENCES_SINCE, CONVERSATIONS_SINCE,
+        DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE,
+        FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE,
+        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE,
+        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE,
+        STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE,
+        UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -65,6 +66,8 @@ impl Command {
                 node.sip.iter().map(|sip| sip.transport.since()).fold(1, u16::max)
             }
             Self::AdmitCall(call) => call.dialog.since(),
+            Self::AdmitKnownCall(known) => known.call.dialog.since().max(CLAIMS_SINCE),
+            Self::PickUp { .. } => PICKUP_SINCE,
             Self::LegRinging(ringing) => ringing.fact.dialog.since(),
             Self::LegAnswered(answered) => answered.fact.dialog.since(),
             Self::LegReport(report) | Self::LegConfirmed(report) => {
@@ -358,6 +361,7 @@ impl AgentRequest {
             | Self::ResumeRecording
             | Self::Collect(_)
             | Self::AskForHelp => RECORDING_SINCE,
+            Self::Drop(_) => CONFERENCES_SINCE,
         }
     }
 }

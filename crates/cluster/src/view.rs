@@ -4,6 +4,7 @@
 //! and can be recomputed at any time.
 
 use std::collections::BTreeSet;
+use tandem_flow::play::Play;
 
 use tandem_routing::{entity::Contact, name::Name, time::Millis};
 
@@ -74,8 +75,10 @@ pub enum Goal {
     Ring(Box<Ring>),
     /// Both sides hear each other.
     Talk(Box<Bridge>),
-    /// The leg hears these parties of a three-way call, and they hear it.
+    /// The leg hears these parties, and they hear it.
     Confer(Vec<Bridge>),
+    /// An agent hears the briefing of the caller's queue.
+    Brief(Box<Play>),
     /// An agent waits while a third party's phone rings.
     RingBack,
     /// An agent hears nothing, because they hold the caller.

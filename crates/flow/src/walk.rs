@@ -174,7 +174,8 @@ impl CallFacts {
         }
     }
 
-    fn note(&mut self, name: &str, value: Personal) {
+    /// Sets an attribute, unless it is beyond the limits.
+    pub fn note(&mut self, name: &str, value: Personal) {
         let is_plain = |text: &str| {
             text.chars().count() <= ATTRIBUTE_LEN_MAX && !text.contains(char::is_control)
         };

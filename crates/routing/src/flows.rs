@@ -40,6 +40,8 @@ pub struct Treatment {
     /// The flow for each key.
     pub exit_keys: BTreeMap<char, String>,
     pub rating: bool,
+    /// What the agent hears before they talk.
+    pub briefing: Vec<String>,
 }
 
 /// A part of a queue's announcement.
@@ -72,6 +74,7 @@ impl Treatment {
             every: every.map_or(queue::ANNOUNCE_EVERY_MS.millis(), Millis),
             exit_keys: pairs(get(&queue::EXIT_KEYS)),
             rating: get(&queue::RATING).is_some(),
+            briefing: texts(get(&queue::BRIEFING)),
         };
         let asks = treatment.prompts().next().is_some()
             || treatment.repeats()
@@ -88,7 +91,12 @@ impl Treatment {
     }
 
     pub fn prompts(&self) -> impl Iterator<Item = &String> {
-        self.greeting.iter().chain(&self.music).chain(&self.messages).chain(&self.notice)
+        self.greeting
+            .iter()
+            .chain(&self.music)
+            .chain(&self.messages)
+            .chain(&self.notice)
+            .chain(&self.briefing)
     }
 }
 

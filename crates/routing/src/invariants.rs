@@ -71,7 +71,7 @@ fn contacts_and_agents(state: &State, found: &mut Vec<Violation>) {
             .then(|| format!("{} rings beside {:?}", contact.id, contact.state));
         push(found, "R1", detail);
     }
-    for colleague in state.colleagues().iter() {
+    for colleague in state.all_colleagues() {
         let work = state.agents().get(&colleague.agent).map(|row| &row.work);
         let expected = match colleague.answered {
             None => WorkState::Offered(colleague.offer),
@@ -86,7 +86,7 @@ fn contacts_and_agents(state: &State, found: &mut Vec<Violation>) {
     }
     for agent in state.agents().iter() {
         let detail = match agent.work {
-            _ if state.colleagues().iter().any(|row| row.agent == agent.id) => None,
+            _ if state.all_colleagues().any(|row| row.agent == agent.id) => None,
             WorkState::Offered(number) => {
                 let row = state.offers().get(&number);
                 (row.map(|row| row.agent) != Some(agent.id))

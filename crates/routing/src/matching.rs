@@ -457,9 +457,44 @@ impl State {
             row.via = via;
             row.decision = Some(decision);
         });
-        if strategy == Strategy::RingAll && chosen.choice != Choice::Preferred {
+        if strategy == Strategy::RingAll
+            && !matches!(chosen.choice, Choice::Preferred | Choice::PickedUp)
+        {
             self.ring_others(contact, dropped_by, events);
         }
+    }
+
+    /// True when a call that is offered to `colleague` could have been offered to `agent`, had they been ready (R6).
+    #[must_use]
+    pub fn may_pick_up(&self, contact: &Contact, agent: &Agent, colleague: &Agent) -> bool {
+        // Within one site, the call needs no further room.
+        let has_room = agent.site == colleague.site || self.site_takes_contacts(agent.site);
+        has_room
+            && self.site_is_in_service(agent.site)
+            && agent.serves(&contact.seen_in(contact.offered_in()))
+    }
+
+    /// Offers a call that rings at others to this agent alone, who need not be ready. Nobody is blamed for a missed call.
+    /// `None` if there is no such contact or agent.
+    pub fn pick_up(
+        &mut self,
+        id: ContactId,
+        agent: AgentId,
+        events: &mut Vec<Event>,
+    ) -> Option<OfferNumber> {
+        let contact = self.contacts.get(&id)?;
+        let (queue, offers) = (contact.offered_in(), contact.current_offers().collect::<Vec<_>>());
+        let key = self.key_of(self.agents.get(&agent)?, queue);
+        for (offer, _) in offers {
+            self.end_offer(offer, OfferEnd::AnsweredElsewhere, events);
+        }
+        self.update_agent(agent, Agent::note_state_to_return_to);
+        let chosen = Chosen { key, queue, choice: Choice::PickedUp, next: None };
+        self.make_offer(id, chosen, Occasion::AgentReady, events);
+        let offer = self.counters.offer;
+        self.add_work(WorkItem::Rematch);
+        self.run_work(events);
+        Some(offer)
     }
 
     /// Also offers a contact to the next best agents, for ring-all.

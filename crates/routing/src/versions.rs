@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 26 } else { 25 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 27 } else { 26 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -158,3 +158,11 @@ pub const SUPERVISED_TEAMS_SINCE: u16 = 24;
 pub const FORMER_CLUSTER_SINCE: u16 = 24;
 /// A browser is an agent's phone, or a widget's caller. The quality of its line is kept.
 pub const LINES_SINCE: u16 = 25;
+/// A call has up to five parties.
+pub const CONFERENCES_SINCE: u16 = 26;
+/// An agent picks up a call that rings at a colleague.
+pub const PICKUP_SINCE: u16 = 26;
+/// A queue briefs its agents before they talk.
+pub const BRIEFING_SINCE: u16 = 26;
+/// A tenant's site vouches for the caller of its widget.
+pub const CLAIMS_SINCE: u16 = 26;

@@ -80,9 +80,9 @@ pub const FILL_AFTER_US: u64 = 1_000_000;
 /// come yet, in microseconds: longer than a cluster is without a leader.
 pub const PLAY_ON_US: u64 = 2_000_000;
 
-/// Other legs that one leg hears.
+/// Other legs that one leg hears: four parties and a supervisor.
 /// At the limit: the relay refuses more.
-pub const PEERS_MAX: usize = 4;
+pub const PEERS_MAX: usize = 5;
 /// Audio of one peer that waits to be mixed, in samples (200 ms).
 /// At the limit: it is dropped.
 pub const MIX_BUFFER_SAMPLES: usize = 1_600;

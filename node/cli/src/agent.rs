@@ -157,6 +157,17 @@ enum Command {
         #[arg(long, default_value = "", hide_default_value = true)]
         reason: String,
     },
+    /// Let a call that rings at a colleague ring at this agent's phone instead.
+    #[command(
+        after_help = "Examples:\n  tandem agent pick-up amy\n  tandem agent pick-up amy --from bob"
+    )]
+    PickUp {
+        /// Name of the agent who takes the call.
+        name: String,
+        /// Colleague whose phone rings [default: the one that has rung longest].
+        #[arg(long, value_name = "AGENT", default_value = "", hide_default_value = true)]
+        from: String,
+    },
     /// Give an agent more time for after-contact work, up to what the queue allows.
     #[command(after_help = "Example:\n  tandem agent extend amy --by 60")]
     Extend {
@@ -247,6 +258,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Ready { who } => who.change(&session, form, &Wish::Ready).await,
             Command::NotReady { who, reason } => {
                 who.change(&session, form, &Wish::NotReady(reason)).await
+            }
+            Command::PickUp { name, from } => {
+                super::calling::pick_up(&session, form, name, from).await
             }
             Command::Extend { name, by } => {
                 change_one(&session, form, name, &Wish::Extend { by_ms: by.saturating_mul(1_000) })

@@ -97,6 +97,24 @@ fn due(text: &str) -> Result<Timestamp, String> {
         .ok_or_else(|| wanted.to_owned())
 }
 
+/// `tandem agent pick-up`. It prints the contact's ID.
+pub(super) async fn pick_up(
+    session: &Session,
+    form: Form,
+    agent: String,
+    from: String,
+) -> Result<(), CliError> {
+    let request = api::PickUpRequest {
+        agent,
+        from,
+        idempotency_key: session.key(),
+        tenant: session.tenant(),
+    };
+    output::print(form, &session.change(&request, DiallingClient::pick_up).await?, |reply| {
+        reply.id.clone()
+    })
+}
+
 pub(super) async fn run(session: &Session, form: Form, command: Command) -> Result<(), CliError> {
     let (tenant, idempotency_key) = (session.tenant(), session.key());
     match command {

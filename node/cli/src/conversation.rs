@@ -1,6 +1,7 @@
-//! `tandem contact transfer`, `consult`, `join`, `hold`, `resume`, `collect` and `ask-for-help`.
+//! `tandem contact transfer`, `consult`, `join`, `drop`, `hold`, `resume`, `collect` and `ask-for-help`.
 
 use clap::{Args, Subcommand};
+use tandem_proto::api::v1::DropPartyRequest;
 use tandem_proto::api::v1::{
     Conversation, ConversationRequest, ThirdPartyRequest, third_party_request::Target as Named,
 };
@@ -25,7 +26,8 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Put a caller on hold while their agent consults somebody else.
+    /// Put a caller on hold while their agent consults somebody else. In a three-way call, call one
+    /// more party while the others go on talking.
     #[command(
         after_help = "Example:\n  tandem contact consult contact_0_123 --agent bob\n\nThen: tandem contact transfer, join or resume.",
         mut_group("target", |group| group.required(true))
@@ -36,11 +38,19 @@ pub(super) enum Command {
         #[command(flatten)]
         target: Target,
     },
-    /// Join the caller, their agent and the consulted party in a three-way call.
+    /// Let the caller, their agent and all who were consulted hear each other. A call has up to five parties.
     #[command(after_help = "Example:\n  tandem contact join contact_0_123")]
     Join {
         /// ID of the contact, such as contact_0_123.
         id: String,
+    },
+    /// Hang up on one party of a call, other than the caller and their agent.
+    #[command(after_help = "Example:\n  tandem contact drop contact_0_123 bob")]
+    Drop {
+        /// ID of the contact, such as contact_0_123.
+        id: String,
+        /// Name of a colleague, or the ID that `tandem contact show` gives an outside party.
+        party: String,
     },
     /// Put a caller on hold, with music.
     #[command(after_help = "Example:\n  tandem contact hold contact_0_123")]
@@ -117,6 +127,14 @@ pub(super) async fn run(session: &Session, form: Form, command: &Command) -> Res
             Command::Hold { id } => client.hold(plain(id)).await,
             Command::Resume { id } => client.resume(plain(id)).await,
             Command::AskForHelp { id } => client.ask_for_help(plain(id)).await,
+            Command::Drop { id, party } => {
+                let ConversationRequest { id, idempotency_key, tenant } = plain(id);
+                ConversationsClient::drop(
+                    client,
+                    DropPartyRequest { id, party: party.clone(), idempotency_key, tenant },
+                )
+                .await
+            }
             Command::Collect { id, flow } => {
                 let ConversationRequest { id, idempotency_key, tenant } = plain(id);
                 client
@@ -136,20 +154,31 @@ pub(super) async fn run(session: &Session, form: Form, command: &Command) -> Res
 /// `consulting bob (ringing)`; `None` without a third party.
 pub(super) fn third_party(conversation: &Conversation) -> Option<String> {
     let whom = match conversation {
+        Conversation { outside: true, party, guests, .. } if !guests.is_empty() => {
+            format!("an outside number ({party})")
+        }
         Conversation { outside: true, .. } => "an outside number".to_owned(),
         Conversation { queue, .. } if !queue.is_empty() => format!("queue {queue}"),
         Conversation { agent, .. } => agent.clone(),
     };
     let what = match conversation.state.as_str() {
-        "holding" => return None,
+        "holding" | "briefing" => return None,
+        "three-way" if !conversation.guests.is_empty() => "conference with",
         "three-way" => "three-way with",
         "transferring" => "transferring to",
         other => other,
     };
-    Some(match conversation.party_state.as_str() {
+    let mut text = match conversation.party_state.as_str() {
         "answered" => format!("{what} {whom}"),
         state => format!("{what} {whom} ({state})"),
-    })
+    };
+    for guest in &conversation.guests {
+        text += &match guest.agent.as_str() {
+            "" => format!(", with an outside number ({})", guest.party),
+            agent => format!(", with {agent}"),
+        };
+    }
+    Some(text)
 }
 
 #[cfg(test)]

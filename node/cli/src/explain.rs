@@ -188,6 +188,7 @@ fn chosen(decision: &Decision) -> Vec<String> {
     let why = match decision.choice.as_str() {
         "preferred" => "whom it waited for".to_owned(),
         "preferred-site" => format!("the first by {} of the preferred site", decision.strategy),
+        "picked-up" => "who has picked it up while it rang at a colleague".to_owned(),
         "last-resort" => "who had dropped it before; nobody else was free".to_owned(),
         _ => format!("the first by {}", decision.strategy),
     };

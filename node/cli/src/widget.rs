@@ -1,9 +1,10 @@
-//! `tandem widget`. A widget is two settings of its number, and this is the short way to them.
+//! `tandem widget`. A widget is three settings of its number, and this is the short way to them.
 
 use clap::{Args, Subcommand};
+use std::{fs::File, io::Read};
 use tandem_routing::settings::{
-    Change, Edit, Kind, Setting, Value,
-    number::{WIDGET_CALLS_MAX, WIDGET_ORIGINS},
+    Change, Edit, KeyKind, Kind, Setting, Value,
+    number::{WIDGET_CALLS_MAX, WIDGET_KEYS, WIDGET_ORIGINS},
 };
 
 use super::{
@@ -34,6 +35,9 @@ enum Command {
         /// How many of its calls one node has at once. Without it, 20.
         #[arg(long, value_name = "N")]
         calls_max: Option<u64>,
+        /// A PEM file with the public key by which a site signs what it knows of a visitor. Repeat it for more.
+        #[arg(long, value_name = "FILE", value_parser = public_key)]
+        key: Vec<String>,
     },
     /// Remove a number's widget. Calls that have begun go on.
     #[command(after_help = "Example:\n  tandem widget remove 2000")]
@@ -45,9 +49,9 @@ enum Command {
 
 pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     let (form, session) = (arguments.connection.output, Session::new(&arguments.connection)?);
-    let (number, origins, calls_max) = match arguments.command {
-        Command::Put { number, origin, calls_max } => (number, Some(origin), calls_max),
-        Command::Remove { number } => (number, None, None),
+    let (number, origins, calls_max, keys) = match arguments.command {
+        Command::Put { number, origin, calls_max, key } => (number, Some(origin), calls_max, key),
+        Command::Remove { number } => (number, None, None, Vec::new()),
     };
     let advice = origins.as_ref().map(|_| {
         format!(
@@ -57,7 +61,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     });
     // Browsers show an origin with a slash behind it, and people copy that.
     let origin = |text: String| Value::Text(text.trim_end_matches('/').into());
+    let keys = (!keys.is_empty()).then(|| Value::List(keys.into_iter().map(Value::Text).collect()));
     let changes = [
+        change(&WIDGET_KEYS, keys),
         change(
             &WIDGET_ORIGINS,
             origins.map(|all| Value::List(all.into_iter().map(origin).collect())),
@@ -73,4 +79,26 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
 
 fn change(setting: &Setting, value: Option<Value>) -> Change {
     Change { key: setting.key.to_owned(), edit: value.map_or(Edit::Reset, Edit::Set) }
+}
+
+/// The key of a PEM file, as the setting has it.
+fn public_key(path: &str) -> Result<String, String> {
+    const FILE_BYTES_MAX: u64 = 16_384;
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes))
+        .map_err(|error| format!("the file cannot be read: {error}"))?;
+    let text = String::from_utf8_lossy(&bytes);
+    let body = text
+        .split_once("-----BEGIN PUBLIC KEY-----")
+        .and_then(|(_, rest)| rest.split_once("-----END"));
+    let key: String = body.map_or("", |(body, _)| body).split_whitespace().collect();
+    if KeyKind::of(&key).is_none() {
+        let wanted =
+            "the file has no public key for Ed25519, P-256 or RSA with 2048, 3072 or 4096 bits";
+        return Err(format!(
+            "{wanted}; `openssl pkey -in PRIVATE.pem -pubout` makes one from the site's private key"
+        ));
+    }
+    Ok(key)
 }

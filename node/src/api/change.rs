@@ -184,7 +184,9 @@ fn code_of(rejection: &Rejection) -> Code {
             | DrillRejection::StepMustBeOwn
             | DrillRejection::ScheduleMustBeDue(_) => Code::FailedPrecondition,
         },
-        Rejection::Conversation(Refusal::UnknownTarget)
+        Rejection::Conversation(
+            Refusal::UnknownTarget | Refusal::NoSuchParty | Refusal::NothingToPickUp(_),
+        )
         | Rejection::PromptMustExist { .. }
         | Rejection::ScheduleMustExist(_)
         | Rejection::PromiseMustExist(_)
@@ -238,6 +240,7 @@ fn code_of(rejection: &Rejection) -> Code {
             | Refusal::NotTheirCaller
             | Refusal::ThirdPartyIsThere
             | Refusal::RescuersAreThere
+            | Refusal::TooManyParties
             | Refusal::NoThirdParty
             | Refusal::NotAnsweredYet
             | Refusal::ColleagueIsBusy(..)

@@ -24,8 +24,9 @@ use super::{
     contacts::{contact_id, records::outcome_of},
     live::{TICK, Updates, is_cut_off},
     name, name_if_any,
-    paging::{Cursor, Look},
+    paging::{Cursor, Look, Page},
     read::View,
+    statistics::{Span, of_agents},
     tenancy::refused,
 };
 use crate::{rpc::desk_server::Desk, ticks};
@@ -144,6 +145,33 @@ impl Desk for Api {
             has_lines: self.membership.config().relay.has_lines(),
             emergency_address: address.unwrap_or_default(),
         }))
+    }
+
+    async fn day(
+        &self,
+        request: Request<api::DeskDayRequest>,
+    ) -> Result<Response<api::AgentInterval>, Status> {
+        let asked = request.into_inner();
+        let agent = name("agent", &asked.agent)?;
+        let (span, whole) =
+            (Span::asked(asked.from_utc_ms, 0, 0), Page::asked(0, "", |at| at.parse().ok())?);
+        let (_, found) = self.survey(&asked.tenant, 0, of_agents(Some(agent), span, whole)).await?;
+        let mut day = api::AgentInterval {
+            agent: asked.agent,
+            start_utc_ms: asked.from_utc_ms,
+            ..<_>::default()
+        };
+        for row in found.agents {
+            day.offers += row.offers;
+            day.answered += row.answered;
+            day.missed += row.missed;
+            day.talk_ms += row.talk_ms;
+            day.wrap_up_ms += row.wrap_up_ms;
+            day.ringing_ms += row.ringing_ms;
+            day.available_ms += row.available_ms;
+            day.not_ready_ms += row.not_ready_ms;
+        }
+        Ok(Response::new(day))
     }
 
     async fn caller_history(

@@ -3,7 +3,7 @@
 
 use tandem_sim::plan::{
     Plan, Report, alone, browsers, calling, conversations, drills, emergency, encryption, flows,
-    oversight, run, shrink, swarm, teams, trunks,
+    oversight, parties, run, shrink, swarm, teams, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -213,6 +213,15 @@ fn seeds_with_browsers() {
     }
 }
 
+// Goal: conferences, pickups and briefings leave nobody alone, and nobody hears the wrong person.
+#[test]
+fn seeds_with_parties() {
+    let reached = play(parties::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    for what in ["five-parties", "guest-taken-over", "picked-up", "briefing"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+}
+
 // Goal: the faults that these seeds have found between two features do not come back.
 #[test]
 fn seeds_that_found_faults() {
@@ -290,6 +299,7 @@ fn a_few_seeds_of_each_kind() {
         swarm::FIRST_SEED,
         teams::FIRST_SEED,
         browsers::FIRST_SEED,
+        parties::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }

@@ -1,10 +1,12 @@
 //! What browsers ask of call control through the API, and what relays tell it of their lines.
 
+use std::collections::BTreeMap;
 use tandem_cluster::{
     calls::line::{Holder, Line, LineName},
     ids::LegId,
 };
-use tandem_routing::name::Name;
+use tandem_flow::trail::Personal;
+use tandem_routing::name::{CallerNumber, Name};
 
 use super::PhoneAccount;
 
@@ -32,7 +34,23 @@ pub enum BrowserWish {
     /// An agent has dialled an emergency number, for which their account has the route.
     CallForHelp { user: Name, account: Box<PhoneAccount> },
     /// A visitor calls the number of a widget, which may have so many calls at this node.
-    CallNumber { called: Name, calls_max: usize },
+    CallNumber { call: WidgetCall, calls_max: usize },
+}
+
+/// What a visitor calls, and what the tenant's site has signed about them. Nothing else that their page says is believed.
+#[derive(Debug)]
+pub struct WidgetCall {
+    pub called: Name,
+    pub caller: CallerNumber,
+    pub attributes: BTreeMap<String, Personal>,
+}
+
+impl WidgetCall {
+    /// The call of a visitor of whom nothing is known.
+    #[must_use]
+    pub fn of_stranger(called: Name) -> Self {
+        Self { called, caller: CallerNumber::default(), attributes: BTreeMap::new() }
+    }
 }
 
 /// Why a browser's request was not carried out.

@@ -50,7 +50,8 @@ use tandem_sip::{
 
 pub use self::{
     browser::{
-        BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, EmergencyInBrowser, LineNews,
+        BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, EmergencyInBrowser,
+        LineNews, WidgetCall,
     },
     media::{
         KeySpec, MediaEvent, MediaOperation, MediaReply, MediaRequest, MonitoringSpec, Peer,

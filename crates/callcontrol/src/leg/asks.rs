@@ -162,7 +162,9 @@ impl Core {
 /// How SIP says a refusal.
 pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
     match refusal {
-        Refusal::UnknownTarget => StatusCode::NOT_FOUND,
+        Refusal::UnknownTarget | Refusal::NoSuchParty | Refusal::NothingToPickUp(_) => {
+            StatusCode::NOT_FOUND
+        }
         Refusal::ColleagueIsBusy(_)
         | Refusal::AgentIsInACall(_)
         | Refusal::ThirdPartyIsThere
@@ -170,6 +172,7 @@ pub(crate) fn status_of(refusal: &Refusal) -> StatusCode {
         | Refusal::CallerIsAside
         | Refusal::SupervisorIsBusy(_)
         | Refusal::TooManySupervisors
+        | Refusal::TooManyParties
         | Refusal::AnotherSupervisorSpeaks => StatusCode::BUSY_HERE,
         Refusal::Queue(_)
         | Refusal::ColleagueHasNoPhone(_)

@@ -612,6 +612,7 @@ pub(crate) fn source(leg: &Leg, at: &Name) -> Source {
         Some(Goal::Treat | Goal::Return(_)) => treatment(),
         // The phone answered, but the log has not accepted the answer yet.
         Some(Goal::Ring(_)) => Source::Beep,
+        Some(Goal::Brief(play)) => Source::Play(play.clone()),
         Some(Goal::RingBack) => Source::Tone(Tone::RingBack),
         // On hold, whatever the other phone sends meanwhile. Rescuers may be telling the caller to stay on the line.
         Some(Goal::Talk(bridge))

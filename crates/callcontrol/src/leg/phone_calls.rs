@@ -7,6 +7,7 @@ use std::{collections::BTreeMap, time::Instant};
 
 use subtle::ConstantTimeEq;
 use tandem_cluster::{
+    PICKUP_CODE,
     calls::{
         conversation::{SecondCall, Target},
         leg::{DialogRecord, MediaRecord},
@@ -128,11 +129,16 @@ impl CallControl {
             (Some((step, typed)), _) => {
                 (Kind::FeatureCode, Dialled::Code { phone, tenant, step, listening: None }, typed)
             }
-            (None, Some(agent)) if !text.starts_with('*') || text.starts_with(SUPERVISE_CODE) => (
-                Kind::FromPhone,
-                Dialled::Third { agent, target: unread(text.trim_end_matches('#')) },
-                String::new(),
-            ),
+            (None, Some(agent))
+                if !text.starts_with('*')
+                    || [SUPERVISE_CODE, PICKUP_CODE].iter().any(|code| text.starts_with(code)) =>
+            {
+                (
+                    Kind::FromPhone,
+                    Dialled::Third { agent, target: unread(text.trim_end_matches('#')) },
+                    String::new(),
+                )
+            }
             (None, _) => {
                 let why = "a phone dialled no feature code, and nobody is signed in at it";
                 return core.refuse_call(now, server_tx, StatusCode::NOT_FOUND, why);

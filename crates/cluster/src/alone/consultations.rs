@@ -95,17 +95,13 @@ impl Machine {
         })
     }
 
-    /// The note of a contact's consultation for an account, or a try to merge, that begins now.
-    pub(super) fn continued_consultation(
+    /// The notes of a contact's consultations for an account, or a try to merge, that begins now.
+    pub(super) fn continued_consultations(
         &self,
         contact: ContactId,
-        tries: u32,
-    ) -> Option<(u32, Past)> {
-        let noted = self.consultation_with(
-            self.queue.colleagues().get(&contact)?,
-            ConsultationPart::Continued,
-        )?;
-        Some((tries, Past::Consultation(noted)))
+    ) -> impl Iterator<Item = Consultation> {
+        let colleagues = self.queue.colleagues_of(contact);
+        colleagues.filter_map(|row| self.consultation_with(row, ConsultationPart::Continued))
     }
 
     /// A queue has found a colleague for the agent of this contact.
@@ -120,10 +116,7 @@ impl Machine {
     /// The consultations of a contact that the cluster has counted as answered, and not as ended.
     fn open_consultations(&self, contact: ContactId) -> Vec<Consultation> {
         let Some(ours) = self.contests.get(&contact) else {
-            let colleague = self.queue.colleagues().get(&contact);
-            return Vec::from_iter(
-                colleague.and_then(|row| self.consultation_with(row, ConsultationPart::Continued)),
-            );
+            return self.continued_consultations(contact).collect();
         };
         let mut noted = ours.consultations(0);
         noted.retain(|noted| noted.part != ConsultationPart::Repeated);

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     AgentPhone, Engaged, Listening, TakenIn,
     command::{Command as QueueCommand, Event},
-    entity::{Agent, Colleague, Contact, EndReason, LoginState, Offer, QueueInterval, WorkState},
+    entity::{
+        Agent, Colleague, Contact, EndReason, Guest, LoginState, Offer, QueueInterval, WorkState,
+    },
     name::Name,
     table::Row,
     versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE},
@@ -117,10 +119,11 @@ impl Machine {
             .collect();
         let mut rows =
             self.rows().with([contest]).with(contact).with(colleague).with(offers.iter().copied());
+        rows.put(self.queue.guests_of(*id));
         let has_it = contact.and_then(Contact::agent);
         for agent in has_it
             .into_iter()
-            .chain(colleague.map(|row| row.agent))
+            .chain(self.queue.colleagues_of(*id).map(|row| row.agent))
             .chain(offers.iter().map(|row| row.agent))
         {
             if let Some(row) = self.queue.agents().get(&agent) {
@@ -650,18 +653,18 @@ impl Machine {
             agents: agents.clone(),
             offers: rows.all()?,
             colleague: rows.one::<Colleague>()?,
+            guests: rows.all::<Guest>()?,
         };
         agents.iter().for_each(|agent| self.free_if_unreached(agent.id, events));
-        let colleague = engaged.colleague;
+        let guests = engaged.guests.iter().map(|guest| guest.0);
+        let colleagues: Vec<_> = guests.chain(engaged.colleague).collect();
         let end = self.end_without_place(&contact);
         let taken = self.queue.take_in(contact, engaged, events);
         if let (TakenIn::Ended, Some(end)) = (taken, end) {
             self.count_of(id, end);
         }
-        if taken != TakenIn::AsItWas
-            && let Some(colleague) = colleague
-        {
-            self.end_consultation_with(&colleague);
+        if taken != TakenIn::AsItWas {
+            colleagues.iter().for_each(|colleague| self.end_consultation_with(colleague));
         }
         if taken == TakenIn::WithoutAgents {
             self.end_agent_legs(id, EndCause::PeerLost);

@@ -53,7 +53,8 @@ impl Machine {
 
     /// What is noted of a contact when its account, or a try to merge, begins.
     pub(super) fn opening_notes(&self, contact: ContactId, tries: u32) -> Vec<(u32, Past)> {
-        let mut notes = Vec::from_iter(self.continued_consultation(contact, tries));
+        let continued = self.continued_consultations(contact);
+        let mut notes: Vec<_> = continued.map(|noted| (tries, Past::Consultation(noted))).collect();
         if self.is_live(contact) && self.header().machine_version >= MERGED_FEATURES_SINCE {
             notes.push((tries, Past::OfferedIn(self.offered_in(contact))));
         }

@@ -549,6 +549,8 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::ContinueWork
         | Command::AdmitCall(_)
         | Command::AdmitTrunkCall(_)
+        | Command::AdmitKnownCall(_)
+        | Command::PickUp { .. }
         | Command::AdmitSecondCall(_)
         | Command::LegRinging(_)
         | Command::LegAnswered(_)

@@ -54,7 +54,9 @@ impl Machine {
                 Event::ContactTransferred { contact, .. } if self.is_connected(contact) => {
                     self.end_former_agents_pause(contact);
                 }
-                Event::ColleagueReleased(contact) => self.third_failed(contact, events),
+                Event::ColleagueReleased { contact, offer } => {
+                    self.colleague_released(contact, offer, events)
+                }
                 Event::CallFailed { contact, why } => self.placed_call_failed(contact, why),
                 Event::CallerReached(_)
                 | Event::ContactPlaced(_)

@@ -10,11 +10,13 @@ use tandem_routing::{
     settings::{CallCause, OutsideCallRequest},
     time::Millis,
     versions::NUMBER_PLANS_SINCE,
-    versions::{OUTGOING_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
+    versions::{OUTGOING_SINCE, PICKUP_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
 
+use super::pickup::PICKUP_CODE;
 use crate::{
     calls::{
+        conference::Company,
         conversation::{
             AgentRequest, LastRequests, Party, PhoneAsks, Purpose, Refusal, RequestId, ReturnStep,
             SecondCall, Stage, Target, ThirdParty,
@@ -157,6 +159,12 @@ impl Machine {
                 .map(|contact| Reply::CallAdmitted { contact })
                 .map_err(Rejection::Conversation);
         }
+        if let Target::Dialled { text, .. } = &second.target
+            && let Some(number) = text.expose().strip_prefix(PICKUP_CODE)
+            && self.header().machine_version >= PICKUP_SINCE
+        {
+            return self.pick_up_by_phone(proposer, second, number, events);
+        }
         let has_call = self
             .queue
             .agents()
@@ -171,9 +179,11 @@ impl Machine {
                 .map_err(Rejection::Conversation);
         }
         let call = self.call_of_agent(second.agent).map_err(Rejection::Conversation)?;
-        let found = self.find(&call, &second.target);
-        let party = found.and_then(|found| self.call_third(&call, found, Purpose::Consult, events));
-        let party = party.map_err(Rejection::Conversation)?;
+        // The phone has two calls already, and a conversation knows no third one.
+        if self.third_of(call.contact).is_some_and(|third| third.second_call.is_some()) {
+            return Err(Rejection::Conversation(Refusal::ThirdPartyIsThere));
+        }
+        let party = self.consult(&call, &second.target, events).map_err(Rejection::Conversation)?;
         self.insert_leg(Leg {
             id: second.leg,
             tenant: call.tenant,
@@ -242,12 +252,19 @@ impl Machine {
             (AgentRequest::AskForHelp, _) => self.ask_for_help(id, call.agent),
             (AgentRequest::Hold, None) => self.set_stage(id, Stage::Holding),
             (AgentRequest::Hold, Some(third @ ThirdParty { purpose: Purpose::ThreeWay, .. })) => {
+                self.set_company_of_guests(id, Company::Agent);
                 self.set_stage(id, Stage::Third(ThirdParty { purpose: Purpose::Consult, ..third }));
+            }
+            (AgentRequest::Hold, Some(_))
+                if self.company_of_guests(id) == Some(Company::Caller) =>
+            {
+                return Err(Refusal::ThirdPartyIsThere);
             }
             // The caller is on hold already.
             (AgentRequest::Hold, Some(_)) => {}
             (AgentRequest::Resume, _) => {
                 self.end_collect(id);
+                self.set_company_of_guests(id, Company::Caller);
                 self.dismiss_third(id, EndCause::PeerHungUp, events);
             }
             (AgentRequest::Transfer(target), Some(third))
@@ -262,13 +279,19 @@ impl Machine {
                 {
                     self.begin_return(id, number, ReturnStep::Refer);
                 }
-                found => self.begin_third(&call, found, Purpose::Transfer, events)?,
+                found => self.begin_transfer(&call, found, events)?,
             },
             (AgentRequest::Consult(target), _) => {
-                let found = self.find(&call, target)?;
-                self.begin_third(&call, found, Purpose::Consult, events)?;
+                let party = self.consult(&call, target, events)?;
+                let second_call = third.and_then(|third| third.second_call);
+                self.set_stage(
+                    id,
+                    Stage::Third(ThirdParty { party, purpose: Purpose::Consult, second_call }),
+                );
             }
+            (AgentRequest::Drop(leg), _) => self.drop_party(id, *leg, events)?,
             (AgentRequest::Join, Some(third @ ThirdParty { party: Party::Answered(_), .. })) => {
+                self.set_company_of_guests(id, Company::Caller);
                 self.set_stage(
                     id,
                     Stage::Third(ThirdParty { purpose: Purpose::ThreeWay, ..third }),
@@ -415,22 +438,40 @@ impl Machine {
             return Err(Refusal::NoConversation);
         };
         let call = Call { contact: id, tenant, queue, agent, owner: leg.owner };
-        self.begin_third(&call, Callee::Outside(number), Purpose::Transfer, events)
+        self.begin_transfer(&call, Callee::Outside(number), events)
     }
 
-    fn begin_third(
+    fn begin_transfer(
         &mut self,
         call: &Call,
         found: Callee,
-        purpose: Purpose,
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
+        let purpose = Purpose::Transfer;
         let party = self.call_third(call, found, purpose, events)?;
         self.set_stage(
             call.contact,
             Stage::Third(ThirdParty { party, purpose, second_call: None }),
         );
         Ok(())
+    }
+
+    /// Calls a third party, or one more for a call that the last one has joined.
+    fn consult(
+        &mut self,
+        call: &Call,
+        target: &Target,
+        events: &mut Vec<Event>,
+    ) -> Result<Party, Refusal> {
+        let found = if self.joined_third(call.contact).is_some() {
+            self.check_room_for_party(call.contact)?;
+            self.look_up_for(call, target)?
+        } else {
+            self.find(call, target)?
+        };
+        self.call_behind_guests(call.contact, |machine| {
+            machine.call_third(call, found, Purpose::Consult, events)
+        })
     }
 
     fn call_third(
@@ -453,8 +494,13 @@ impl Machine {
                 self.call_rescuers((call.contact, call.tenant), (call.owner, site), &target)?
             }
         };
+        Ok(self.ringing_party(leg))
+    }
+
+    /// A third party whose phone begins to ring now.
+    pub(super) fn ringing_party(&self, leg: LegId) -> Party {
         let ring = self.legs().get(&leg).map_or(Millis(0), |leg| self.ring_time(leg));
-        Ok(Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) })
+        Party::Ringing { leg, until: self.queue.now() + ring + Millis(OFFER_BACKSTOP_MS) }
     }
 
     fn call_colleague(
@@ -521,6 +567,10 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Result<(), Refusal> {
         match third.party {
+            // Guests cannot wait in line with the caller.
+            Party::Queued(_) if !self.guests_of(id).is_empty() => {
+                return Err(Refusal::NotAnsweredYet);
+            }
             Party::Queued(waiting) => {
                 let waiting = self.queue.contacts().get(&waiting).ok_or(Refusal::NoThirdParty)?;
                 self.transfer_to_queue(id, &Destination::of(waiting), events)?;
@@ -549,14 +599,18 @@ impl Machine {
         Ok(())
     }
 
-    /// Gives the caller to a third party who has answered.
+    /// Gives the caller to a third party who has answered. Guests stay in the call.
     pub(crate) fn transfer_to_party(
         &mut self,
         id: ContactId,
         party: LegId,
         events: &mut Vec<Event>,
     ) {
-        let leaves = |leg: &&Leg| leg.role != LegRole::Caller && leg.id != party;
+        let party = self.choose_heir(id, party);
+        let guests = self.guests_of(id).to_vec();
+        let leaves = |leg: &&Leg| {
+            leg.role != LegRole::Caller && leg.id != party && !guests.contains(&leg.id)
+        };
         let leaving: Vec<LegId> = self.legs_of(id).filter(leaves).map(|leg| leg.id).collect();
         leaving.into_iter().for_each(|leg| self.end_leg(leg, EndCause::Transferred));
         if self.legs().get(&party).is_some_and(|leg| leg.role == LegRole::Outside) {
@@ -569,6 +623,11 @@ impl Machine {
         } else {
             self.close_conversation(id, events);
             self.queue.transfer_to_colleague(id, events);
+            if !guests.is_empty() {
+                self.set_stage(id, Stage::Talking);
+                self.set_guests(id, guests);
+                self.promote_guest(id);
+            }
             self.follow_hold(id);
         }
     }

@@ -1,5 +1,6 @@
 //! Hands each command to its family.
 
+use std::collections::BTreeMap;
 use tandem_routing::{command::Event, time::UtcMillis};
 
 use crate::{
@@ -45,7 +46,15 @@ impl Machine {
                 self.set_clock(envelope, *utc, events)
             }
             Command::Queue(command) => self.run_queue(command, events),
-            Command::AdmitCall(call) => self.admit_call(proposer, call, envelope.age, events),
+            Command::AdmitCall(call) => {
+                self.admit_call(proposer, call, &BTreeMap::new(), envelope.age, events)
+            }
+            Command::AdmitKnownCall(known) => {
+                self.admit_call(proposer, &known.call, &known.attributes, envelope.age, events)
+            }
+            Command::PickUp { tenant, agent, from } => {
+                self.pick_up(*tenant, agent, from.as_ref(), events)
+            }
             Command::LegRinging(fact) => self.leg_ringing(proposer, fact),
             Command::LegAnswered(fact) => self.leg_answered(proposer, fact, events),
             Command::LegFailed(fact) => self.leg_failed(proposer, fact, events),

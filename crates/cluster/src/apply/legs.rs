@@ -1,5 +1,7 @@
 //! Legs: admits calls, and applies their owners' reports.
 
+use std::collections::BTreeMap;
+use tandem_flow::trail::Personal;
 use tandem_routing::{
     AgentPhone,
     command::{Command as QueueCommand, DeclineCause, Enqueue, Event},
@@ -30,12 +32,13 @@ impl Machine {
         &mut self,
         proposer: Owner,
         call: &AdmitCall,
+        attributes: &BTreeMap<String, Personal>,
         age: Millis,
         events: &mut Vec<Event>,
     ) -> Outcome {
         self.check_new_leg(call.leg, &call.dialog)?;
         self.check_staffed_alone(&call.called)?;
-        let visit = self.visit_before_queue(call)?;
+        let visit = self.visit_before_queue(call, attributes)?;
         if visit.is_none() {
             self.check_recordable(&call.called, None)?;
         }
@@ -173,6 +176,7 @@ impl Machine {
         match self.queue.apply(self.group, &accept, events) {
             Ok(reply) => {
                 self.update_leg(id, |leg| leg.phase = LegPhase::Active);
+                self.begin_briefing(contact);
                 self.follow_early_hold(contact);
                 Ok(Reply::Queue(reply))
             }
@@ -355,7 +359,7 @@ impl Machine {
         if let Some(full) = trunk.filter(|trunk| !self.has_room(trunk)) {
             return Err(Rejection::TrunkMustHaveRoom(full.name.clone()));
         }
-        let reply = self.admit_call(proposer, &admit.call, age, events)?;
+        let reply = self.admit_call(proposer, &admit.call, &BTreeMap::new(), age, events)?;
         let Some(leg) =
             self.expected(self.legs().get(&admit.call.leg), "an admitted call has its leg")
         else {

@@ -1,7 +1,9 @@
 //! The commands and steps that concern several rooms, or none. Each function checks before it changes anything.
 
 mod bindings;
+mod briefing;
 mod compose;
+mod conferences;
 mod configuration;
 mod conversations;
 mod dispatch;
@@ -10,6 +12,7 @@ mod legs;
 mod monitoring;
 mod nodes;
 mod parties;
+pub(crate) mod pickup;
 mod queue;
 mod returns;
 mod seats;

@@ -5,6 +5,7 @@ use tandem_routing::{AgentPhone, command::Event};
 
 use crate::{
     calls::{
+        conference::Company,
         conversation::{Party, Purpose, Return, Stage, ThirdParty},
         leg::{EndCause, EndingFrom, Leg, LegPhase, LegRole},
         records::renew,
@@ -87,6 +88,10 @@ impl Machine {
     pub(super) fn party_left(&mut self, leg: &Leg, how: LegEnd, events: &mut Vec<Event>) -> bool {
         let id = leg.contact;
         let Some(conversation) = self.conversations().get(&id) else { return false };
+        if self.guests_of(id).contains(&leg.id) {
+            self.guest_left(id, leg.id, leg.role.offer(), events);
+            return true;
+        }
         let third = match conversation.stage {
             Stage::Third(third) if leg.role != LegRole::Caller => third,
             // The caller may have collapsed, so the agent goes on with the rescuers.
@@ -99,10 +104,17 @@ impl Machine {
             {
                 self.update_leg(rescuers, |row| row.role = LegRole::Caller);
                 self.set_stage(id, Stage::Talking);
+                self.set_company_of_guests(id, Company::Caller);
+                self.promote_guest(id);
                 return true;
             }
             Stage::Returning(Return { step, .. }) => {
                 return self.left_during_return(leg, how, step, events);
+            }
+            Stage::Outside(_) if leg.role != LegRole::Caller && !self.guests_of(id).is_empty() => {
+                let next = self.take_latest_guest(id).expect("the call has a guest");
+                self.set_stage(id, Stage::Outside(next));
+                return true;
             }
             Stage::Outside(_) => {
                 let cause = if how == LegEnd::PeerHungUp {
@@ -120,6 +132,21 @@ impl Machine {
             {
                 self.requeue(id, AgentPhone::LeftForTransfer, events);
                 return true;
+            }
+            // The caller has not talked with anybody yet.
+            Stage::Briefing { .. }
+                if leg.role != LegRole::Caller
+                    && how == LegEnd::PeerHungUp
+                    && self.agents_leg(id).is_none() =>
+            {
+                self.requeue(id, AgentPhone::Answers, events);
+                return true;
+            }
+            Stage::Briefing { .. } => {
+                if self.agents_leg(id).is_none() {
+                    self.set_stage(id, Stage::Talking);
+                }
+                return false;
             }
             Stage::Talking | Stage::Holding | Stage::Third(_) => return false,
         };
@@ -158,16 +185,27 @@ impl Machine {
         how: LegEnd,
         events: &mut Vec<Event>,
     ) -> bool {
+        let has_colleague = self.queue.colleagues_of(id).next().is_some();
+        if self.joined_third(id).is_some()
+            && !has_colleague
+            && self.leave_caller_to_supervisor(id, events)
+        {
+            return true;
+        }
         let hung_up = matches!(how, LegEnd::PeerHungUp | LegEnd::HeardNobody);
         let completes = match third.purpose {
             Purpose::Transfer => return true,
             // A phone with two calls shows the caller as one of them, and the agent has ended that one.
             Purpose::Consult => hung_up && third.second_call.is_none(),
-            Purpose::ThreeWay => hung_up || self.queue.colleagues().contains(&id),
+            Purpose::ThreeWay => hung_up || has_colleague,
         };
-        if !completes {
+        let would_part_guests =
+            matches!(third.party, Party::Queued(_)) && !self.guests_of(id).is_empty();
+        if !completes || would_part_guests {
             self.end_third(id, EndCause::PeerLost, events);
-            return false;
+            return self
+                .promote_guest(id)
+                .is_some_and(|next| self.agent_left(id, next, how, events));
         }
         if self.complete(id, third, events).is_err() {
             self.requeue(id, AgentPhone::LeftForTransfer, events);
@@ -182,7 +220,7 @@ impl Machine {
         }
     }
 
-    /// Returns the caller to the agent, whose phone rings again if they have hung up.
+    /// Returns the caller to the agent. If that one has hung up, guests keep the caller, or else the agent's phone rings again.
     pub(super) fn dismiss_third(
         &mut self,
         id: ContactId,
@@ -190,8 +228,12 @@ impl Machine {
         events: &mut Vec<Event>,
     ) {
         self.end_third(id, cause, events);
+        let guest = self.promote_guest(id).and_then(|third| third.party.leg());
         if self.agents_leg(id).is_none() {
-            self.requeue(id, AgentPhone::LeftForTransfer, events);
+            match guest {
+                Some(guest) => self.transfer_to_party(id, guest, events),
+                None => self.requeue(id, AgentPhone::LeftForTransfer, events),
+            }
         }
     }
 

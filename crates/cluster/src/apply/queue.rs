@@ -3,6 +3,7 @@
 use tandem_routing::command::{Command as QueueCommand, Event};
 
 use crate::{
+    calls::conversation::Stage,
     command::{Outcome, Rejection, Reply},
     index::Expiry,
     machine::Machine,
@@ -73,6 +74,7 @@ impl Machine {
                 Expiry::Deserted(caller) => self.deserted_for_long(*caller, events),
                 Expiry::Third(contact) => self.third_failed(*contact, events),
                 Expiry::Return(contact) => self.return_failed(*contact, events),
+                Expiry::Briefing(contact) => self.set_stage(*contact, Stage::Talking),
                 Expiry::Sound(id) => self.expire_sound(*id),
                 Expiry::Pause(contact) => self.end_pause(*contact),
                 Expiry::Visit(contact) => self.visit_due(*contact, events),

@@ -226,9 +226,14 @@ impl Machine {
                         })
                     }
                     AgentRequest::Collect(flow) => Some(("flow", text(flow))),
+                    AgentRequest::Drop(leg) => Some(("party", text(leg))),
                     _ => None,
                 };
                 (self.tenant_of_contact(*contact), named("contact", contact, to))
+            }
+            Command::PickUp { tenant, agent, from } => {
+                let from = from.as_ref().map_or("any colleague", Name::as_str);
+                (*tenant, named("agent", agent, [("picks_up_from", text(from))]))
             }
             Command::Supervise { contact, supervisor, ask } => {
                 let asked = [("supervision", text(ask.word())), ("supervisor", text(supervisor))];

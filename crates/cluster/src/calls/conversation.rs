@@ -17,7 +17,10 @@ use tandem_routing::{
 };
 
 use super::leg::{DialogRecord, MediaRecord};
-use crate::ids::{AgentId, ContactId, LegId, Ordinal, TenantId};
+use crate::{
+    ids::{AgentId, ContactId, LegId, Ordinal, TenantId},
+    limits::PARTIES_MAX,
+};
 
 /// A call whose agent has asked for something.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +45,8 @@ pub enum Stage {
     Outside(LegId),
     /// The caller's carrier is to connect them to an outside number.
     Returning(Return),
+    /// The agent has answered, and hears the queue's briefing until this time. The caller still hears music.
+    Briefing { until: ClusterTime },
 }
 
 /// One attempt to return a caller to their carrier.
@@ -113,7 +118,7 @@ pub enum Party {
 pub enum Purpose {
     /// The agent talks with them, and the caller hears music.
     Consult,
-    /// All three hear each other.
+    /// All parties hear each other.
     ThreeWay,
     /// They get the caller when they answer.
     Transfer,
@@ -136,7 +141,11 @@ impl Conversation {
     pub fn third(&self) -> Option<ThirdParty> {
         match self.stage {
             Stage::Third(third) => Some(third),
-            Stage::Talking | Stage::Holding | Stage::Outside(_) | Stage::Returning(_) => None,
+            Stage::Talking
+            | Stage::Holding
+            | Stage::Outside(_)
+            | Stage::Returning(_)
+            | Stage::Briefing { .. } => None,
         }
     }
 }
@@ -195,6 +204,8 @@ pub enum AgentRequest {
     /// Takes the caller through this flow, unheard and unrecorded, while the agent waits.
     Collect(Name),
     AskForHelp,
+    /// Hangs up on the third party or guest who has this leg.
+    Drop(LegId),
 }
 
 /// Whom an agent calls. Appended to, never reordered.
@@ -340,4 +351,16 @@ pub enum Refusal {
     TimeIsOutOfReach,
     #[error("the agent talks with rescuers, who cannot be put on hold or passed on")]
     RescuersAreThere,
+    #[error(
+        "the call has {PARTIES_MAX} parties, and can have no more; drop one with `tandem contact drop`"
+    )]
+    TooManyParties,
+    #[error(
+        "the call has no such party, or it is the caller or the agent; `tandem contact show` lists those who can be dropped"
+    )]
+    NoSuchParty,
+    #[error(
+        "no call rings that agent {0} may pick up; they must be fit for a queue's call, and share a team or a queue with the colleague for any other"
+    )]
+    NothingToPickUp(Name),
 }

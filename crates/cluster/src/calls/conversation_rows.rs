@@ -54,6 +54,7 @@ impl Machine {
     pub(crate) fn close_conversation(&mut self, id: ContactId, events: &mut Vec<Event>) {
         let Some(row) = self.conversations.remove(&id).cloned() else { return };
         self.index.remove_conversation(&row);
+        self.set_guests(id, Vec::new());
         if let Some(third) = row.third() {
             self.leave_line(third, events);
         }

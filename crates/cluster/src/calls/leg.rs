@@ -46,6 +46,19 @@ pub enum LegRole {
     Supervisor { agent: AgentId },
 }
 
+impl LegRole {
+    /// The offer that names an agent's leg.
+    #[must_use]
+    pub const fn offer(self) -> Option<OfferNumber> {
+        match self {
+            Self::Agent { offer, .. } => Some(offer),
+            Self::Caller | Self::Outside | Self::SecondCall { .. } | Self::Supervisor { .. } => {
+                None
+            }
+        }
+    }
+}
+
 /// How far a leg has come.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LegPhase {

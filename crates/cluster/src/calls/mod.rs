@@ -4,6 +4,7 @@
 //! are in `apply/`.
 
 pub mod binding;
+pub mod conference;
 pub mod conversation;
 mod conversation_rows;
 pub mod emergency_target;

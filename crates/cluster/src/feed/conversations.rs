@@ -11,7 +11,7 @@ use tandem_routing::{
     name::Name,
     table::{Row, Table},
     time::ClusterTime,
-    versions::CONVERSATIONS_SINCE,
+    versions::{CONFERENCES_SINCE, CONVERSATIONS_SINCE},
 };
 
 use super::{
@@ -23,7 +23,7 @@ use crate::{
         conversation::{Party, Purpose, ThirdParty},
         leg::LegRole,
     },
-    ids::{AgentId, ContactId},
+    ids::{AgentId, ContactId, LegId},
 };
 
 /// Whom an agent consults. Appended to, never reordered.
@@ -40,7 +40,7 @@ pub enum Consulted {
 pub enum ConsultationStep {
     Begun,
     Answered,
-    /// It has become a three-way call.
+    /// They have joined the caller.
     Joined,
     Ended,
 }
@@ -52,30 +52,59 @@ struct Talk<'a> {
     agent: AgentId,
     /// Not the target of a blind transfer.
     consults: Option<ThirdParty>,
+    guests: &'a [LegId],
 }
 
 /// A call whose hold or consultation the command may have changed.
 pub(super) struct Change<'a> {
     before: Option<Talk<'a>>,
     after: Option<Talk<'a>>,
+    machine_version: u16,
 }
 
 impl<'a> Talk<'a> {
-    fn of(row: Option<&'a Contact>, third: Option<ThirdParty>) -> Option<Self> {
+    fn of(
+        row: Option<&'a Contact>,
+        third: Option<ThirdParty>,
+        guests: &'a [LegId],
+    ) -> Option<Self> {
         let row = row?;
         let ContactState::Connected { agent, .. } = row.state else { return None };
         let consults = third.filter(|third| third.purpose != Purpose::Transfer);
-        Some(Self { row, agent, consults })
+        Some(Self { row, agent, consults, guests })
+    }
+
+    /// Everybody whom the agent consults, or who has joined.
+    fn parties(self) -> impl Iterator<Item = ThirdParty> {
+        let joined = |leg: &LegId| ThirdParty {
+            party: Party::Answered(*leg),
+            purpose: Purpose::ThreeWay,
+            second_call: None,
+        };
+        self.guests.iter().map(joined).chain(self.consults)
+    }
+}
+
+impl Change<'_> {
+    /// True when these are one consultation, before and after the command.
+    fn goes_on(&self, was: ThirdParty, is: ThirdParty) -> bool {
+        let (Some(before), Some(after)) = (self.before, self.after) else { return false };
+        // Earlier versions knew one consultation at a time.
+        if self.machine_version < CONFERENCES_SINCE {
+            return true;
+        }
+        let is_same = match (was.party, is.party) {
+            (Party::Queued(_), Party::Answered(leg)) => !before.guests.contains(&leg),
+            (Party::Queued(_), _) => was.party == is.party,
+            _ => was.party.leg() == is.party.leg(),
+        };
+        is_same && before.agent == after.agent
     }
 }
 
 /// Who holds the caller, and since when.
 fn hold(talk: Option<Talk<'_>>) -> Option<(AgentId, ClusterTime)> {
     talk.and_then(|talk| Some((talk.agent, talk.row.on_hold?)))
-}
-
-fn consultation(talk: Option<Talk<'_>>) -> Option<ThirdParty> {
-    talk?.consults
 }
 
 impl<'a> Noting<'a> {
@@ -89,23 +118,33 @@ impl<'a> Noting<'a> {
         let held = contacts.changed().filter(|(id, before)| {
             before.iter().copied().chain(contacts.get(id)).any(|row| row.on_hold.is_some())
         });
-        let ids: BTreeSet<ContactId> =
-            held.map(|(id, _)| *id).chain(conversations.changed().map(|(id, _)| *id)).collect();
+        let conferences = self.machine.conferences();
+        let mut ids: BTreeSet<ContactId> = held.map(|(id, _)| *id).collect();
+        ids.extend(conversations.changed().map(|(id, _)| *id));
+        ids.extend(conferences.changed().map(|(id, _)| *id));
         let change = |id: &ContactId| Change {
+            machine_version: self.machine.header().machine_version,
             before: Talk::of(
                 found(contacts, id),
                 found(conversations, id).and_then(|row| row.third()),
+                found(conferences, id).map_or(&[], |row| &row.guests),
             ),
-            after: Talk::of(contacts.get(id), self.machine.third_of(*id)),
+            after: Talk::of(
+                contacts.get(id),
+                self.machine.third_of(*id),
+                self.machine.guests_of(*id),
+            ),
         };
         ids.iter().map(change).collect()
     }
 
     pub(super) fn conversations_ended(&mut self, changes: &[Change<'_>]) {
-        for &Change { before, after } in changes {
+        for change @ &Change { before, after, .. } in changes {
             let Some(talk) = before else { continue };
-            if let (Some(third), None) = (talk.consults, consultation(after)) {
-                self.consultation(talk, third, ConsultationStep::Ended);
+            for was in talk.parties() {
+                if !after.into_iter().flat_map(Talk::parties).any(|is| change.goes_on(was, is)) {
+                    self.consultation(talk, was, ConsultationStep::Ended);
+                }
             }
             if let Some((_, since)) = hold(before)
                 && hold(before) != hold(after)
@@ -117,28 +156,41 @@ impl<'a> Noting<'a> {
     }
 
     pub(super) fn conversations_begun(&mut self, changes: &[Change<'_>]) {
-        for &Change { before, after } in changes {
+        for change @ &Change { before, after, .. } in changes {
             let Some(talk) = after else { continue };
             if hold(after).is_some() && hold(before) != hold(after) {
                 let (contact, queue, agent) = self.names(talk);
                 self.push(talk.row.tenant, What::HoldBegun { contact, queue, agent });
             }
-            let Some(third) = talk.consults else { continue };
-            let step = match consultation(before) {
-                None => ConsultationStep::Begun,
-                Some(was)
-                    if was.party != third.party && matches!(third.party, Party::Answered(_)) =>
-                {
-                    ConsultationStep::Answered
-                }
-                Some(was)
-                    if (was.purpose, third.purpose) == (Purpose::Consult, Purpose::ThreeWay) =>
-                {
-                    ConsultationStep::Joined
-                }
-                Some(_) => continue,
-            };
-            self.consultation(talk, third, step);
+            for is in talk.parties() {
+                let was =
+                    before.into_iter().flat_map(Talk::parties).find(|was| change.goes_on(*was, is));
+                let steps: &[ConsultationStep] = match was {
+                    // The conference has a new agent, and goes on under their name.
+                    None if is.purpose == Purpose::ThreeWay
+                        && before.is_some_and(|talk| talk.consults.is_some()) =>
+                    {
+                        &[
+                            ConsultationStep::Begun,
+                            ConsultationStep::Answered,
+                            ConsultationStep::Joined,
+                        ]
+                    }
+                    None => &[ConsultationStep::Begun],
+                    Some(was)
+                        if was.party != is.party && matches!(is.party, Party::Answered(_)) =>
+                    {
+                        &[ConsultationStep::Answered]
+                    }
+                    Some(was)
+                        if (was.purpose, is.purpose) == (Purpose::Consult, Purpose::ThreeWay) =>
+                    {
+                        &[ConsultationStep::Joined]
+                    }
+                    Some(_) => &[],
+                };
+                steps.iter().for_each(|step| self.consultation(talk, is, *step));
+            }
         }
     }
 

@@ -168,9 +168,9 @@ impl<'a> Noting<'a> {
             Event::ContactTransferred { contact, agent, queue, talk } => {
                 self.transferred(*contact, *agent, *queue, *talk)
             }
-            Event::ColleagueReleased(_) | Event::ContactPlaced(_) | Event::CallFailed { .. } => {
-                None
-            }
+            Event::ColleagueReleased { .. }
+            | Event::ContactPlaced(_)
+            | Event::CallFailed { .. } => None,
             Event::ContactUnconfirmed(id) => self.contact(*id).map(|seen| {
                 (seen.row.tenant, What::ContactUnconfirmed { contact: *id, queue: seen.queue })
             }),

@@ -1,9 +1,10 @@
 //! Callers in call flows: carries out what their steps order.
 
+use std::collections::BTreeMap;
 use tandem_flow::{
     graph::Announce,
     speech::own,
-    trail::Mark,
+    trail::{Mark, Personal},
     walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
 };
 use tandem_routing::{
@@ -53,13 +54,18 @@ impl World for Caller<'_> {
 
 impl Machine {
     /// The visit of a new caller who hears something before any queue: a flow, or the announcement for everybody.
-    /// The caller of a direct number has one too.
-    pub(crate) fn visit_before_queue(&self, call: &AdmitCall) -> Result<Option<Visit>, Rejection> {
+    /// The caller of a direct number has one too, and so does one who comes with attributes.
+    pub(crate) fn visit_before_queue(
+        &self,
+        call: &AdmitCall,
+        attributes: &BTreeMap<String, Personal>,
+    ) -> Result<Option<Visit>, Rejection> {
         let Some(number) = self.queue.numbers().get(&call.called) else { return Ok(None) };
         let tenant = number.tenant;
         if self.queue.flow_of_number(number).is_none()
             && self.announcement(tenant).is_none()
             && self.queue.direct_agent(number).is_none()
+            && attributes.is_empty()
         {
             return Ok(None);
         }
@@ -69,7 +75,11 @@ impl Machine {
             .map_err(Rejection::Queue)?;
         let AdmitCall { leg, caller, called, ingress, .. } = call.clone();
         let id = ContactId { group: self.group, ordinal: self.queue.counters().ordinal };
-        Ok(Some(self.new_visit(id, leg, Call { tenant, caller, called, ingress })))
+        let mut visit = self.new_visit(id, leg, Call { tenant, caller, called, ingress });
+        for (name, value) in attributes {
+            visit.walk.known.note(name, value.clone());
+        }
+        Ok(Some(visit))
     }
 
     /// Begins such a visit, once its leg is there.

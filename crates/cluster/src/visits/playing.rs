@@ -18,7 +18,10 @@ use tandem_routing::{
 use super::{HeardSoFar, Visit, VisitState};
 use crate::{
     access::{AllowedHost, bounds::host_of},
-    calls::leg::{Leg, LegPhase},
+    calls::{
+        conversation::Stage,
+        leg::{Leg, LegPhase},
+    },
     ids::ContactId,
     machine::Machine,
 };
@@ -122,6 +125,23 @@ impl Machine {
                 VisitState::Flow | VisitState::Voicemail(_) | VisitState::Calling { .. }
             ) || self.hears_notice(visit),
         }))
+    }
+
+    /// What this leg is played, if it is that of an agent who is being briefed. The briefing is in the caller's language.
+    pub(crate) fn briefing_of(&self, leg: &Leg) -> Option<Play> {
+        let stage = &self.conversations().get(&leg.contact)?.stage;
+        if !matches!(stage, Stage::Briefing { .. }) || self.agents_leg(leg.contact)?.id != leg.id {
+            return None;
+        }
+        let contact = self.queue.contacts().get(&leg.contact)?;
+        let language = self.visits.get(&contact.id).map(|visit| visit.walk.known.language.clone());
+        let of_number =
+            || Some(self.queue.language_of_number(self.queue.numbers().get(&contact.called)?));
+        let language = language.or_else(of_number).unwrap_or_default();
+        let names = &self.treatment_of(contact.id)?.briefing;
+        let sounds = names.iter().filter_map(|name| self.sound(contact.tenant, &language, name));
+        let pieces = sounds.map(Piece::Sound).collect();
+        Some(Play { serial: 1, start: Start::AtOnce, pieces, lead_ms: 0, then: Then::Silence })
     }
 
     /// What the queue of a live contact does for its callers.

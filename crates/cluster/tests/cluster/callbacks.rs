@@ -32,7 +32,7 @@ fn call_back(sim: &mut Sim, leg: LegId) -> Result<Reply, Rejection> {
     sim.queue(QueueCommand::CallBack { contact, to: None })
 }
 
-fn outbound_trunk(sim: &mut Sim, node: u64) {
+pub(crate) fn outbound_trunk(sim: &mut Sim, node: u64) {
     let trunk = Some(endpoint(9, 5060));
     sim.propose(node, Command::SetOutboundTrunk { trunk }).unwrap();
 }

@@ -21,13 +21,13 @@ use tandem_routing::{
 };
 
 /// A caller talks with amy.
-fn talking(sim: &mut Sim) -> ContactId {
+pub(crate) fn talking(sim: &mut Sim) -> ContactId {
     let leg = sim.call(1);
     sim.answer("amy").unwrap();
     sim.leg(leg).contact
 }
 
-fn ask(sim: &mut Sim, contact: ContactId, ask: AgentRequest) -> Outcome {
+pub(crate) fn ask(sim: &mut Sim, contact: ContactId, ask: AgentRequest) -> Outcome {
     sim.propose(1, Command::Converse { contact, ask })
 }
 
@@ -80,7 +80,7 @@ fn colleagues_of_an_agent_abroad_have_no_name() {
 }
 
 /// What the last entry told of holds and consultations, and of the end of an agent's part.
-fn told(sim: &Sim) -> Vec<String> {
+pub(crate) fn told(sim: &Sim) -> Vec<String> {
     let rows = sim.feed_rows().into_iter().filter(|row| row.index == sim.index);
     let words = |what| match what {
         What::HoldBegun { agent, .. } => Some(format!("{agent} holds")),

@@ -22,6 +22,7 @@ mod legs;
 mod machine;
 mod node_states;
 mod outages;
+mod parties;
 mod promises;
 mod prompts;
 mod refounding;

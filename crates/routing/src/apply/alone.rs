@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{
     command::Event,
     entity::{
-        Agent, AgentInterval, Colleague, Contact, ContactState, DeviceState, EndReason, LoginState,
-        Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem,
+        Agent, AgentInterval, Colleague, Contact, ContactState, DeviceState, EndReason, Guest,
+        LoginState, Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem,
     },
     ids::{AgentId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, TenantId},
     index::{filter::Attribute, indexed::IndexedAgent},
@@ -35,6 +35,7 @@ pub struct Engaged {
     pub agents: Vec<Agent>,
     pub offers: Vec<Offer>,
     pub colleague: Option<Colleague>,
+    pub guests: Vec<Guest>,
 }
 
 /// What has become of a contact of another side.
@@ -240,7 +241,7 @@ impl State {
             events.push(Event::AgentChanged(agent));
         }
         self.end_offers(id, events);
-        self.free_colleague(id, events);
+        self.free_all_colleagues(id, events);
         if let Some(contact) = self.remove_contact(id) {
             self.remove_when_empty(contact.queue);
             self.remove_when_left(&contact);
@@ -278,6 +279,7 @@ impl State {
             engaged.agents.iter().for_each(|theirs| self.take_state_of(theirs, events));
             engaged.offers.into_iter().for_each(|offer| self.insert_offer(offer));
             engaged.colleague.into_iter().for_each(|row| self.colleagues.insert(row));
+            engaged.guests.into_iter().for_each(|row| self.guests.insert(row));
         } else {
             if let ContactState::Connected { since, .. } = contact.state {
                 self.count_for(id, contact.counted_in(), |row, _| {

@@ -531,7 +531,7 @@ impl State {
             ContactState::Connected { agent, .. } | ContactState::Calling { agent, .. } => {
                 let then = (wrap_up.0 > 0).then(|| WorkState::WrapUp(now + wrap_up));
                 self.finish(agent, id, then, (queue_id, wrap_up_max));
-                self.free_colleague(id, events);
+                self.free_all_colleagues(id, events);
                 events.push(Event::AgentChanged(agent));
                 Some(agent)
             }

@@ -130,7 +130,7 @@ impl State {
             AgentPhone::Failed => Some(WorkState::NotReady(NotReadyReason::DeviceFailed)),
             AgentPhone::LeftForTransfer => None,
         };
-        self.free_colleague(id, events);
+        self.free_all_colleagues(id, events);
         self.update_contact(id, |row| {
             (row.state, row.hold_until) = caller.in_line(now);
             // Only a voicemail is taken without an offer.

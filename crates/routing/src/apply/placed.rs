@@ -85,6 +85,14 @@ impl State {
         self.pause_to_listen(agent, Listening::InternalCall, INTERNAL_CALL_MAX, events);
     }
 
+    /// Lets a call between colleagues go to another agent than the one who was called.
+    pub fn call_instead(&mut self, id: ContactId, agent: AgentId, events: &mut Vec<Event>) {
+        let caller = self.as_caller(agent);
+        self.replace_contact(id, |row| row.caller = caller);
+        self.begin_ringing(id);
+        self.pause_as_caller(agent, events);
+    }
+
     /// Makes the agent who has placed a call its caller, who waits in a queue.
     ///
     /// # Errors

@@ -2,13 +2,14 @@
 //! calls these functions.
 //!
 //! A consulted agent is a [`Colleague`]. An agent who consults a queue waits in it with a contact of their own, which
-//! ends when a colleague answers.
+//! ends when a colleague answers. A colleague who has joined the call becomes a [`Guest`] when the agent calls one more.
 
 use super::{contacts::widen_at, losses::CallerLeg};
 use crate::{
     command::{Event, Rejection, check},
     entity::{
-        Colleague, Contact, ContactState, EndReason, Number, Preferred, Queue, WorkItem, WorkState,
+        Colleague, Contact, ContactState, EndReason, Guest, Number, Preferred, Queue, WorkItem,
+        WorkState,
     },
     ids::{AgentId, ContactId, GroupId, OfferNumber, QueueId},
     limits::CONTACTS_MAX,
@@ -83,7 +84,7 @@ impl State {
         moved.failed_offers.clear();
         self.prepare_entry(&mut moved, to)?;
         self.replace_contact(id, |row| *row = moved);
-        self.free_colleague(id, events);
+        self.free_all_colleagues(id, events);
         self.count_for(before.id, before.counted_in(), |row, _| row.handled += 1);
         self.pass_on(&before, agent, since, events);
         self.enter_line(id, to, events);
@@ -232,10 +233,59 @@ impl State {
         self.run_work(events);
     }
 
-    /// Frees a contact's colleague, if it has one, and leaves matching to the sweep.
-    pub(super) fn free_colleague(&mut self, id: ContactId, events: &mut Vec<Event>) {
-        let Some(colleague) = self.colleagues.remove(&id).copied() else { return };
-        let now = self.counters.now;
+    /// Engages another agent in place of the colleague whose phone rings.
+    pub fn call_colleague_instead(
+        &mut self,
+        id: ContactId,
+        agent: AgentId,
+        events: &mut Vec<Event>,
+    ) -> OfferNumber {
+        self.free_colleague(id, events);
+        self.call_colleague(id, agent, events)
+    }
+
+    /// Makes a contact's colleague a guest, if it has one, so that its agent can call another.
+    pub fn make_colleague_a_guest(&mut self, id: ContactId) {
+        if let Some(colleague) = self.colleagues.remove(&id).copied() {
+            self.guests.insert(Guest(colleague));
+        }
+    }
+
+    /// Makes a guest the colleague of a contact that has none.
+    pub fn make_guest_the_colleague(&mut self, id: ContactId, offer: OfferNumber) {
+        if let Some(Guest(colleague)) = self.guests.remove(&(id, offer)).copied() {
+            self.colleagues.insert(colleague);
+        }
+    }
+
+    /// Frees a guest who has left the call.
+    pub fn dismiss_guest(&mut self, id: ContactId, offer: OfferNumber, events: &mut Vec<Event>) {
+        self.free_guest(id, offer, events);
+        self.run_work(events);
+    }
+
+    /// Frees a contact's colleague and its guests, and leaves matching to the sweep.
+    pub(super) fn free_all_colleagues(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        self.free_colleague(id, events);
+        for offer in self.guests_of(id).map(|row| row.0.offer).collect::<Vec<_>>() {
+            self.free_guest(id, offer, events);
+        }
+    }
+
+    fn free_colleague(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        if let Some(colleague) = self.colleagues.remove(&id).copied() {
+            self.end_work_of(colleague, events);
+        }
+    }
+
+    fn free_guest(&mut self, id: ContactId, offer: OfferNumber, events: &mut Vec<Event>) {
+        if let Some(Guest(colleague)) = self.guests.remove(&(id, offer)).copied() {
+            self.end_work_of(colleague, events);
+        }
+    }
+
+    fn end_work_of(&mut self, colleague: Colleague, events: &mut Vec<Event>) {
+        let (id, now) = (colleague.contact, self.counters.now);
         if let Some(queue) = colleague.queue {
             self.count_for(id, queue, |row, _| {
                 row.handled += 1;
@@ -250,10 +300,14 @@ impl State {
 
     /// Frees an agent who is a colleague, for an operator. False when they are none.
     pub(super) fn release_colleague(&mut self, agent: AgentId, events: &mut Vec<Event>) -> bool {
-        let found = self.colleagues.iter().find(|row| row.agent == agent);
-        let Some(id) = found.map(|row| row.contact) else { return false };
-        self.free_colleague(id, events);
-        events.push(Event::ColleagueReleased(id));
+        let found = self.all_colleagues().find(|row| row.agent == agent).copied();
+        let Some(Colleague { contact, offer, .. }) = found else { return false };
+        if self.guests.contains(&(contact, offer)) {
+            self.free_guest(contact, offer, events);
+        } else {
+            self.free_colleague(contact, events);
+        }
+        events.push(Event::ColleagueReleased { contact, offer });
         true
     }
 

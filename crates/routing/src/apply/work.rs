@@ -142,7 +142,7 @@ impl State {
 
     /// Runs the work list within the entry's remaining steps. Matching comes last but runs in every entry, so
     /// a long list never keeps a contact from a free agent.
-    pub(super) fn run_work(&mut self, events: &mut Vec<Event>) {
+    pub(crate) fn run_work(&mut self, events: &mut Vec<Event>) {
         if self.prepare(events) == Prepared::Something {
             self.add_work(WorkItem::Rematch);
         }

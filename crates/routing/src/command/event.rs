@@ -69,8 +69,8 @@ pub enum Event {
         queue: QueueId,
         talk: Millis,
     },
-    /// An operator has set this contact's colleague free.
-    ColleagueReleased(ContactId),
+    /// An operator has set a colleague of this contact free. The offer names their leg.
+    ColleagueReleased { contact: ContactId, offer: OfferNumber },
     /// A rebalance plan went a step forward or back.
     PlanStepped(Ordinal),
     /// An agent's row changed in a way that others may want to know.

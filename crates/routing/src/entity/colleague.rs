@@ -1,4 +1,4 @@
-//! A second agent in a conversation.
+//! Further agents in a conversation.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,3 +22,7 @@ pub struct Colleague {
     /// `None` while their phone rings.
     pub answered: Option<ClusterTime>,
 }
+
+/// A colleague who has joined a call, after its agent has called one more party.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Guest(pub Colleague);

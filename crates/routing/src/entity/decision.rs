@@ -70,6 +70,8 @@ pub enum Choice {
     Best,
     /// Their phone had dropped this contact before, and nobody else was free.
     LastResort,
+    /// No rule: the agent has picked the call up while it rang at a colleague.
+    PickedUp,
 }
 
 /// An offer that came to nothing.

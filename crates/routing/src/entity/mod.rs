@@ -44,7 +44,7 @@ pub(crate) use agent::{idle_since, mix};
 pub use calendar::{Calendar, OpenHours, WallAnchor};
 pub use callback::{Callback, Unreached};
 pub use channel::{Capacity, Channel, Channels, InterruptibleBy, Most, NoChannel, Written};
-pub use colleague::Colleague;
+pub use colleague::{Colleague, Guest};
 pub use contact::{Contact, ContactState, ContactV1, EndReason, Entry, Preferred, WaitKey};
 pub use decision::{Choice, Decision, FailedOffer, Occasion, Rival};
 pub use interval::{AgentInterval, BreakInterval, QueueInterval, SiteInterval, interval_of};
@@ -537,6 +537,15 @@ row!(Phone, Phone, Ordered, PhoneId, |r| r.id, |r| r.tenant, |id| id.0.to_be_byt
 row!(Colleague, Colleague, Ordered, ContactId, |r| r.contact, |r| r.tenant, |id| contact_bytes(
     *id
 ));
+row!(
+    Guest,
+    Guest,
+    Ordered,
+    (ContactId, OfferNumber),
+    |r| (r.0.contact, r.0.offer),
+    |r| r.0.tenant,
+    |id| [&contact_bytes(id.0)[..], &id.1.0.to_be_bytes()].concat()
+);
 row!(Plan, Plan, Ordered, Ordinal, |r| r.id, |r| r.tenant, |id| id.0.to_be_bytes());
 row!(Work, Work, Ordered, u64, |r| r.number, |_| TenantId::CLUSTER, |id| id.to_be_bytes());
 

@@ -57,7 +57,7 @@ pub use self::{
         SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
-    origins::Widget,
+    origins::{KeyKind, Widget},
     outgoing::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits, numbers_reached_by},
     read::Answering,
     recording::{Recorded, RecordingRules},

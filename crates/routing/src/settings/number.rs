@@ -9,12 +9,14 @@ use super::{
 };
 use crate::{
     limits::{LISTS_PER_NUMBER_MAX, PRIORITY_MAX},
-    versions::{FLOWS_SINCE, LINES_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE},
+    versions::{CLAIMS_SINCE, FLOWS_SINCE, LINES_SINCE, OUTGOING_SINCE, TELEPHONY_SINCE},
 };
 
 pub(super) const BY_AGENT: &str = "by-agent";
 /// The default of [`WIDGET_CALLS_MAX`].
 pub const WIDGET_CALLS: u64 = 20;
+/// Leaves room to change the keys of several sites.
+const WIDGET_KEYS_MAX: usize = 4;
 
 settings! { NUMBER:
     /// The number that callers dial, or the address of chats, e-mails or tasks.
@@ -52,6 +54,9 @@ settings! { NUMBER:
     /// How many calls of the number's widget one node has at once. Further callers are told to try later.
     WIDGET_CALLS_MAX = Setting::new("widget_calls_max", Whole(1, 1_000))
         .default(WIDGET_CALLS).option("widget-calls-max").since(LINES_SINCE);
+    /// The public keys by which those sites sign what they know of a visitor. Each is the text between the two marks of a PEM file.
+    WIDGET_KEYS = Setting::new("widget_keys", List(&Written(Syntax::Key), Order::Unique, WIDGET_KEYS_MAX))
+        .option("widget-key").since(CLAIMS_SINCE);
 }
 
 settings! { PREFER_FIELDS:

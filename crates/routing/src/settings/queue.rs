@@ -19,9 +19,9 @@ use crate::{
     rules::Load,
     strategy::Strategy,
     versions::{
-        EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, LINES_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
-        OUTGOING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE, RISING_PLACE_SINCE,
-        TELEPHONY_SINCE,
+        BRIEFING_SINCE, EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, LINES_SINCE, MESSAGES_SINCE,
+        NUMBER_PLANS_SINCE, OUTGOING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE,
+        RISING_PLACE_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -130,6 +130,8 @@ settings! { QUEUE:
     ALERT_INFO = Setting::new("alert_info", Text(200)).option("alert-info").since(TELEPHONY_SINCE);
     /// A phone in the browser answers the queue's calls by itself. The agent hears a beep.
     AUTO_ANSWER = Setting::new("auto_answer", Flag).option("auto-answer").since(LINES_SINCE);
+    /// The prompts that an agent hears after answering, such as the queue's name. The caller waits meanwhile, for 10 s at most.
+    BRIEFING = Setting::new("briefing", PROMPTS).option("briefing").since(BRIEFING_SINCE);
     /// The prompts that callers hear once, when they begin to wait.
     GREETING = Setting::new("greeting", PROMPTS).option("greeting").since(FLOWS_SINCE);
     /// The prompts that callers hear as music while they wait or are on hold. Without any, they hear the built-in tune.

@@ -32,6 +32,8 @@ pub enum Syntax {
     Fingerprint,
     /// An HTTPS address without a path, by which browsers tell whose a page is.
     Origin,
+    /// A public key, in base 64.
+    Key,
 }
 
 impl Syntax {
@@ -50,6 +52,7 @@ impl Syntax {
             Self::Region => "region",
             Self::Fingerprint => "fingerprint",
             Self::Origin => "origin",
+            Self::Key => "key",
         }
     }
 
@@ -67,6 +70,9 @@ impl Syntax {
             Self::Prompt => "a prompt's name, as \"welcome\"",
             Self::Language => Language::WANTED,
             Self::Origin => "an HTTPS address without a path, as \"https://www.example.net\"",
+            Self::Key => {
+                "a public key for Ed25519, P-256 or RSA with 2048, 3072 or 4096 bits, as `openssl pkey -pubout` prints it between its two marks, in one line"
+            }
             Self::Region => "the ISO code of a country in capitals, as \"DE\"",
             Self::Fingerprint => {
                 "64 hexadecimal digits, with or without colons, as `openssl x509 -noout -fingerprint -sha256` prints them behind its ="
@@ -94,6 +100,7 @@ impl Syntax {
                 .strip_prefix("https://")
                 .is_some_and(|host| !host.contains('[') && Host::parse(host).is_some()),
             Self::Fingerprint => Fingerprint::parse(text).is_some(),
+            Self::Key => super::KeyKind::of(text).is_some(),
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),
             Self::Region => text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_uppercase()),

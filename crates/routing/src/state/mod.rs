@@ -18,8 +18,8 @@ use crate::{
     apply::Apart,
     entity::{
         Agent, AgentInterval, BreakInterval, Calendar, Channel, Colleague, Contact, Counters,
-        LastAgent, ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval, Reservation,
-        Site, SiteInterval, Skill, Tenant, WaitKey, WallAnchor, Work, WorkItem,
+        Guest, LastAgent, ListedCaller, Number, Offer, Phone, Plan, Queue, QueueInterval,
+        Reservation, Site, SiteInterval, Skill, Tenant, WaitKey, WallAnchor, Work, WorkItem,
     },
     ids::{AgentId, CalendarId, ContactId, OfferNumber, QueueId, SiteId, SkillId, TenantId},
     index::{
@@ -63,6 +63,7 @@ tables! {
             pub(crate) phones: Phone { alone: Read, erasure: NoCaller },
             pub(crate) colleagues: Colleague { alone: Merged, erasure: NoCaller },
             pub(crate) break_intervals: BreakInterval { alone: Added, erasure: NoCaller },
+            pub(crate) guests: Guest { alone: Merged, erasure: NoCaller },
         }
         pub(crate) counters: Counters,
         /// As the last command left them: what an undo goes back to.
@@ -159,6 +160,22 @@ impl State {
     #[must_use]
     pub fn colleagues(&self) -> &Table<Colleague> {
         &self.colleagues
+    }
+
+    /// The colleagues of one contact who are guests of its conference.
+    pub fn guests_of(&self, contact: ContactId) -> impl Iterator<Item = &Guest> {
+        let rows = self.guests.iter_from(&(contact, OfferNumber::default()));
+        rows.take_while(move |row| row.0.contact == contact)
+    }
+
+    /// All colleagues of one contact: its guests, and then the one whom its agent has called last.
+    pub fn colleagues_of(&self, contact: ContactId) -> impl Iterator<Item = &Colleague> {
+        self.guests_of(contact).map(|row| &row.0).chain(self.colleagues.get(&contact))
+    }
+
+    /// The same for all contacts.
+    pub fn all_colleagues(&self) -> impl Iterator<Item = &Colleague> {
+        self.guests.iter().map(|row| &row.0).chain(self.colleagues.iter())
     }
 
     /// All reserved places.

@@ -49,6 +49,7 @@ impl State {
             phones: self.phones.clone(),
             plans: self.plans.clone(),
             colleagues: self.colleagues.clone(),
+            guests: self.guests.clone(),
             work: self.work.clone(),
             index: Index::default(),
             apart: <_>::default(),

@@ -92,6 +92,7 @@ pub enum TableTag {
     Phone = 20,
     Colleague = 24,
     BreakInterval = 25,
+    Guest = 26,
     // crates/cluster
     Header = 32,
     Node = 33,
@@ -197,6 +198,7 @@ pub enum TableTag {
     LatestQuality = 127,
     /// Rows of the history, never of the state.
     LineQuality = 128,
+    Conference = 129,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

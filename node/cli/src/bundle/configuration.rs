@@ -65,7 +65,8 @@ fn is_shown(shape: Shape) -> bool {
             | Syntax::Prompt
             | Syntax::Language
             | Syntax::Region
-            | Syntax::Fingerprint => true,
+            | Syntax::Fingerprint
+            | Syntax::Key => true,
         },
         Shape::Text(_)
         | Shape::Flag

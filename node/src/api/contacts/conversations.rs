@@ -4,10 +4,10 @@ use std::time::Instant;
 use tandem_cluster::{
     calls::{
         conversation::{AgentRequest, Party, Purpose, Stage, Target},
-        leg::LegRole,
+        leg::{Leg, LegPhase, LegRole},
     },
     command::Command,
-    ids::ContactId,
+    ids::{ContactId, LegId},
     recording::monitoring::SupervisorRequest,
 };
 use tandem_proto::api::v1::{
@@ -51,6 +51,28 @@ impl Conversations for Api {
 
     async fn resume(&self, request: Request<ConversationRequest>) -> Answer {
         self.converse(request.into_inner(), AgentRequest::Resume).await
+    }
+
+    async fn drop(&self, request: Request<api::DropPartyRequest>) -> Answer {
+        let api::DropPartyRequest { id, party, idempotency_key, tenant } = request.into_inner();
+        let contact = contact_id(&id)?;
+        self.must_be_own(&tenant, contact).await?;
+        let find = |view: View<'_>| {
+            let is_named = |leg: &&Leg| {
+                let goes_on = !matches!(leg.phase, LegPhase::Ending { .. });
+                leg.id.to_string() == party
+                    || goes_on && !party.is_empty() && view.colleague_on(leg.id) == party
+            };
+            Ok(view.machine.legs_of(contact).find(is_named).map(|leg| leg.id))
+        };
+        // The log refuses a party that is not there, unless it knows the request as one that it has carried out.
+        let leg = self
+            .look(&tenant, api::Consistency::Linearizable.into(), find)
+            .await?
+            .1
+            .unwrap_or_default();
+        self.converse(ConversationRequest { id, idempotency_key, tenant }, AgentRequest::Drop(leg))
+            .await
     }
 
     async fn record(&self, request: Request<ConversationRequest>) -> Answer {
@@ -156,10 +178,21 @@ impl Api {
 }
 
 impl View<'_> {
+    /// Empty for an outside party.
+    fn colleague_on(&self, leg: LegId) -> String {
+        match self.machine.legs().get(&leg).map(|leg| leg.role) {
+            Some(LegRole::Agent { agent, .. }) => self.agent_name(agent),
+            _ => String::new(),
+        }
+    }
+
     /// What a contact's agent does besides talking with the caller.
     pub(crate) fn conversation(&self, contact: ContactId) -> Option<api::Conversation> {
         let third = match self.machine.conversations().get(&contact)?.stage {
             Stage::Talking | Stage::Outside(_) => return None,
+            Stage::Briefing { .. } => {
+                return Some(api::Conversation { state: "briefing".to_owned(), ..<_>::default() });
+            }
             Stage::Holding => {
                 return Some(api::Conversation { state: "holding".to_owned(), ..<_>::default() });
             }
@@ -186,12 +219,13 @@ impl View<'_> {
         };
         let role =
             third.party.leg().and_then(|leg| self.machine.legs().get(&leg)).map(|leg| leg.role);
+        let guest =
+            |leg: &LegId| api::Guest { party: leg.to_string(), agent: self.colleague_on(*leg) };
         Some(api::Conversation {
             state: state.to_owned(),
-            agent: match role {
-                Some(LegRole::Agent { agent, .. }) => self.agent_name(agent),
-                _ => String::new(),
-            },
+            agent: third.party.leg().map(|leg| self.colleague_on(leg)).unwrap_or_default(),
+            party: third.party.leg().map(|leg| leg.to_string()).unwrap_or_default(),
+            guests: self.machine.guests_of(contact).iter().map(guest).collect(),
             outside: role == Some(LegRole::Outside),
             queue: waits.map(|waiting| self.queue_name(waiting.queue)).unwrap_or_default(),
             party_state: party_state.to_owned(),

@@ -185,6 +185,7 @@ fn of_decision(view: View<'_>, decision: &Decision, now: ClusterTime) -> api::De
             Choice::PreferredSite => "preferred-site",
             Choice::Best => "best",
             Choice::LastResort => "last-resort",
+            Choice::PickedUp => "picked-up",
         }
         .to_owned(),
         strategy: decision.strategy.as_str().to_owned(),

@@ -7,7 +7,10 @@ mod numbers;
 mod verdict;
 
 use tandem_cluster::{
-    calls::conversation::Target, command::Reply, ids::Ordinal, outgoing::OutgoingCommand,
+    calls::conversation::Target,
+    command::{Command, Reply},
+    ids::Ordinal,
+    outgoing::OutgoingCommand,
 };
 use tandem_proto::api::v1::{self as api, call_request, promise_request};
 use tandem_routing::{
@@ -23,6 +26,9 @@ use super::{
 use crate::{access::notes::Refused, rpc::dialling_server::Dialling};
 
 type Answer<T> = Result<Response<T>, Status>;
+
+/// Calls in one answer of `ListRinging`.
+const RINGING_SHOWN_MAX: usize = 20;
 
 #[tonic::async_trait]
 impl Dialling for Api {
@@ -53,6 +59,44 @@ impl Dialling for Api {
             target,
         };
         match self.propose(command.into(), asked.idempotency_key).await? {
+            Reply::CallAdmitted { contact } => {
+                Ok(Response::new(api::CallReply { id: contact.to_string() }))
+            }
+            other => Err(unexpected(&other)),
+        }
+    }
+
+    async fn list_ringing(
+        &self,
+        request: Request<api::AgentsListRequest>,
+    ) -> Answer<api::ListRingingReply> {
+        let asked = request.into_inner();
+        let agent = name("agent", &asked.agent)?;
+        let list = |view: View<'_>| {
+            let (state, legs) =
+                (view.machine.queue(), view.machine.calls_to_pick_up(find(view, &agent)?));
+            let shown = legs.into_iter().filter_map(|leg| {
+                let colleague = state
+                    .agents()
+                    .get(&view.machine.agent_on(leg)?)
+                    .filter(|row| view.sees_agent(row))?;
+                Some(api::RingingCall {
+                    agent: colleague.name.to_string(),
+                    caller: leg.invitation.as_ref()?.caller.to_string(),
+                    queue: view.queue_name(state.contacts().get(&leg.contact)?.offered_in()),
+                })
+            });
+            Ok(shown.take(RINGING_SHOWN_MAX).collect())
+        };
+        let (as_of, calls) = self.look(&asked.tenant, asked.consistency, list).await?;
+        Ok(Response::new(api::ListRingingReply { as_of: Some(as_of), calls }))
+    }
+
+    async fn pick_up(&self, request: Request<api::PickUpRequest>) -> Answer<api::CallReply> {
+        let asked = request.into_inner();
+        let (agent, from) = (name("agent", &asked.agent)?, name_if_any("from", &asked.from)?);
+        let command = Command::PickUp { tenant: self.tenant(&asked.tenant).await?, agent, from };
+        match self.propose(command, asked.idempotency_key).await? {
             Reply::CallAdmitted { contact } => {
                 Ok(Response::new(api::CallReply { id: contact.to_string() }))
             }

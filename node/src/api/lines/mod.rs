@@ -3,6 +3,7 @@
 //! `state` says what a browser is to do, `relays` opens and closes its lines, and [`crate::browsers`] takes its requests to
 //! call control.
 
+mod claims;
 pub(super) mod quality;
 mod relays;
 mod state;

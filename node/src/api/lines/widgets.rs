@@ -3,13 +3,13 @@
 //! Anybody can make these calls. A page proves only that it is the one that has opened a line, by a secret that it has drawn.
 
 use sha2::{Digest, Sha256};
-use tandem_callcontrol::io::{BrowserRequest, BrowserWish};
+use tandem_callcontrol::io::{BrowserRequest, BrowserWish, WidgetCall};
 use tandem_cluster::{calls::line::Holder, machine::Machine};
 use tandem_proto::{api::v1 as api, cluster::v1::tell_leg_request::Wish};
 use tandem_routing::{name::Name, settings::Widget};
 use tonic::{Request, Response, Status};
 
-use super::{Answer, state};
+use super::{Answer, claims, state};
 use crate::{
     api::{Api, name},
     browsers,
@@ -73,14 +73,23 @@ impl Widgets for Api {
     async fn call(&self, request: Request<api::WidgetRequest>) -> Answer<api::LineReply> {
         let (asked, core) = (request.into_inner(), self.core()?);
         let (called, holder) = visitor(&asked)?;
-        let (calls_max, lines) = core.view(|replica, _| {
+        let (calls_max, keys, lines) = core.view(|replica, _| {
+            let Widget { calls_max, keys, .. } = widget(&replica.0, &called)?;
+            let keys: Vec<String> = keys.into_iter().map(str::to_owned).collect();
             Ok::<_, Status>((
-                widget(&replica.0, &called)?.calls_max,
+                calls_max,
+                keys,
                 browsers::lines_of(&replica.0, holder, &asked.lines)?,
             ))
         })?;
         self.line_rates.admit_visitors_call(self.source)?;
-        let wish = BrowserWish::CallNumber { called, calls_max };
+        let call = if asked.claims.is_empty() {
+            WidgetCall::of_stranger(called)
+        } else {
+            claims::read(&asked.claims, called, &keys, core.utc())
+                .map_err(|why| Status::invalid_argument(format!("claims: {why}")))?
+        };
+        let wish = BrowserWish::CallNumber { call, calls_max };
         core.browsers.ask(BrowserRequest { holder, lines, wish }).await.map(Response::new)
     }
 

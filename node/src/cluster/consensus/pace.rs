@@ -22,6 +22,7 @@ pub(super) const fn may_wait(command: &Command) -> bool {
         command,
         Command::AdmitCall(_)
             | Command::AdmitTrunkCall(_)
+            | Command::AdmitKnownCall(_)
             | Command::LegRinging(_)
             | Command::LegAnswered(_)
             | Command::LegEnded(_)

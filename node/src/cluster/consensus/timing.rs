@@ -17,7 +17,9 @@ pub(super) struct Timing {
 impl Timing {
     pub(super) fn begin(command: &Command) -> Self {
         let event = match command.plain() {
-            Command::AdmitCall(_) | Command::AdmitTrunkCall(_) => "call",
+            Command::AdmitCall(_) | Command::AdmitTrunkCall(_) | Command::AdmitKnownCall(_) => {
+                "call"
+            }
             Command::LegAnswered(_) => "answer",
             Command::LegEnded(_) => "hang-up",
             Command::LegPressed(_) => "key",

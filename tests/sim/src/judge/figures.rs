@@ -39,7 +39,7 @@ pub struct Figures {
 impl Figures {
     /// Takes an entry of the cluster, or of a lone site.
     pub fn note(&mut self, machine: &Machine, events: &[Event]) {
-        for row in machine.queue().colleagues().iter().filter(|row| row.queue.is_some()) {
+        for row in machine.queue().all_colleagues().filter(|row| row.queue.is_some()) {
             self.consultations.insert(row.offer, row.contact);
             if !machine.is_alone() {
                 self.of_cluster.insert(row.offer);

@@ -1,7 +1,7 @@
 //! R6 and ghosts: whom an offer may bring together.
 
 use tandem_routing::{
-    command::Event,
+    command::{Event, OfferEnd},
     entity::{Agent, Contact, ContactState},
 };
 
@@ -16,7 +16,9 @@ pub fn check(entry: &Entry, found: &mut Vec<String>) {
         let so_far = entry.events.get(..at).unwrap_or_default();
         found.extend(misfit(entry, contact, agent));
         found.extend(in_doubt(entry, contact, so_far));
-        found.extend(away(entry, agent, so_far));
+        if !is_picked_up(contact, so_far) {
+            found.extend(away(entry, agent, so_far));
+        }
     }
 }
 
@@ -40,6 +42,11 @@ fn in_doubt(entry: &Entry, contact: &Contact, so_far: &[Event]) -> Option<String
     let doubted = was == Some(ContactState::Unconfirmed)
         || so_far.contains(&Event::ContactUnconfirmed(contact.id));
     (doubted && !confirmed).then(|| format!("ghost: {} is offered unconfirmed", contact.id))
+}
+
+/// An agent who picks a call up has asked for it, and need not be ready.
+fn is_picked_up(contact: &Contact, so_far: &[Event]) -> bool {
+    so_far.iter().any(|event| matches!(event, Event::OfferEnded { contact: id, how: OfferEnd::AnsweredElsewhere, .. } if *id == contact.id))
 }
 
 /// Who is not ready, and did not become so in this entry, is offered nothing.

@@ -102,7 +102,7 @@ impl Entry {
             | Event::CallbackPromised(contact)
             | Event::CallerReached(contact)
             | Event::CallerReturned(contact)
-            | Event::ColleagueReleased(contact)
+            | Event::ColleagueReleased { contact, .. }
             | Event::ContactTransferred { contact, .. }
             | Event::ContactPlaced(contact)
             | Event::CallFailed { contact, .. }

@@ -34,8 +34,8 @@ pub fn check(entry: &Entry, found: &mut Vec<String>) {
 fn is_free_choice(entry: &Entry, contact: &Contact) -> bool {
     let unsettled = |picture: &Picture| picture.is_confirming() || picture.unfinished;
     let any = entry.after.queues.get(&contact.queue).map(|queue| queue.site_choice);
-    let is_preferred = contact.decision.as_ref().is_some_and(|it| it.choice == Choice::Preferred);
-    !is_preferred
+    let choice = contact.decision.as_ref().map(|decision| decision.choice);
+    !matches!(choice, Some(Choice::Preferred | Choice::PickedUp))
         && !unsettled(&entry.before)
         && !unsettled(&entry.after)
         && any == Some(SiteChoice::Any)

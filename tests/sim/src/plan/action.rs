@@ -34,6 +34,8 @@ pub enum Action {
     Team { deed: super::teams::Deed, node: u64 },
     /// Something happens in an agent's or a visitor's browser, which asks this node first.
     Browser { who: String, deed: super::browsers::Deed, node: u64 },
+    /// A free agent picks up the next call that rings at a colleague.
+    PickUp { by: super::conversations::Means },
     /// An agent's phone behaves so from now on.
     Phone { who: String, manner: Manner },
     /// How somebody answers re-INVITEs from now on: a status, 200, or 0 for silence.
@@ -175,6 +177,7 @@ impl Action {
             | Self::Suspend { node, .. }
             | Self::Isolate { node }
             | Self::Wish { by: Means::Command(node), .. }
+            | Self::PickUp { by: Means::Command(node) }
             | Self::Drift { node, .. }
             | Self::Jump { node, .. } => vec![*node],
             Self::Oversee { node, .. }
@@ -197,6 +200,7 @@ impl Action {
             | Self::HangUp { .. }
             | Self::Hold { .. }
             | Self::Phone { .. }
+            | Self::PickUp { .. }
             | Self::Wish { .. }
             | Self::Flow { .. }
             | Self::Reinvited { .. }

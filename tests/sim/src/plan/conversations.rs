@@ -27,6 +27,8 @@ pub enum Wish {
     Transfer(String),
     Consult(String),
     HangUp,
+    /// They hang up on the guest who has joined first.
+    DropGuest,
     /// Their phone forgets the call, as after a restart.
     Forget,
 }
@@ -134,6 +136,12 @@ pub(super) fn perform(world: &mut World, which: u64, wish: &Wish, by: Means) -> 
         Wish::Complete => (AgentRequest::Complete, "*4".to_owned()),
         Wish::Transfer(to) => (AgentRequest::Transfer(dialled(to)), format!("*1{to}#")),
         Wish::Consult(to) => (AgentRequest::Consult(dialled(to)), format!("*2{to}#")),
+        Wish::DropGuest => {
+            let guest =
+                world.sides().find_map(|machine| machine.guests_of(contact).first().copied());
+            let drop = guest.map(|leg| Command::Converse { contact, ask: AgentRequest::Drop(leg) });
+            return drop.and_then(|drop| world.ask(1 + which % NODES, drop, 3_000)).is_some();
+        }
         Wish::HangUp => {
             let call = world.call_that_is_up(&who, |_| true);
             return call.map(|call| world.ua(&who).bye(call)).is_some();

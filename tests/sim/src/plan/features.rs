@@ -76,6 +76,9 @@ pub struct Features {
     /// Agents and visitors open browsers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub browsers: bool,
+    /// The queue briefs its agents.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub briefing: bool,
 }
 
 impl Features {

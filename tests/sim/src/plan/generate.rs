@@ -155,6 +155,7 @@ fn features(chance: &mut Chance) -> Features {
         serve_alone: Vec::new(),
         teams: false,
         browsers: false,
+        briefing: false,
     }
 }
 

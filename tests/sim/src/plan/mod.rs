@@ -13,6 +13,7 @@ pub mod features;
 pub mod flows;
 mod generate;
 pub mod oversight;
+pub mod parties;
 mod perform;
 pub mod run;
 mod settle;
@@ -73,7 +74,8 @@ impl Plan {
             alone::FIRST_SEED..swarm::FIRST_SEED => alone::add_to(plan),
             swarm::FIRST_SEED..teams::FIRST_SEED => swarm::add_to(plan),
             teams::FIRST_SEED..browsers::FIRST_SEED => teams::add_to(plan),
-            browsers::FIRST_SEED.. => browsers::add_to(plan),
+            browsers::FIRST_SEED..parties::FIRST_SEED => browsers::add_to(plan),
+            parties::FIRST_SEED.. => parties::add_to(plan),
         }
     }
 

@@ -172,6 +172,7 @@ fn report(seed: u64, world: &World) -> Report {
             &world.checks.alone.reached,
             &world.checks.teams.reached,
             &world.browsers.reached,
+            &world.checks.consulting.reached,
         ]
         .into_iter()
         .flatten()
@@ -262,6 +263,9 @@ fn build(seed: u64, features: &Features) -> World {
     }
     if features.teams {
         super::teams::build(&mut world);
+    }
+    if features.briefing {
+        super::parties::brief(&mut world);
     }
     world.checks.set_up_by = world.log.index;
     world.run(200);

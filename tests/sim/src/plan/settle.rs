@@ -229,7 +229,8 @@ fn unsettled(world: &World) -> Vec<String> {
 fn serve(world: &mut World, features: &Features) -> bool {
     for who in &AGENTS[..features.agents] {
         // Who does not answer for once is ready again: a phone may still be busy with a dead call.
-        world.ua(who).plan.hang_up_after = Some(2_000);
+        // An agent who hangs up in the briefing returns the caller to the line.
+        world.ua(who).plan.hang_up_after = Some(if features.briefing { 6_000 } else { 2_000 });
     }
     let agents = &AGENTS[..features.agents];
     let until = world.now + SERVED_WITHIN;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_callcontrol::io::{
     BrowserRefusal, BrowserRequest, BrowserRequestId, BrowserWish, Input, LineNews, MediaEvent,
-    PhoneAccount,
+    PhoneAccount, WidgetCall,
 };
 use tandem_cluster::{
     calls::{
@@ -151,7 +151,10 @@ impl World {
 
     /// A visitor presses the widget's button. False when no node answers.
     pub fn call_from_widget(&mut self, visitor: &str, number: &str) -> bool {
-        let wish = BrowserWish::CallNumber { called: name(number), calls_max: WIDGET_CALLS_MAX };
+        let wish = BrowserWish::CallNumber {
+            call: WidgetCall::of_stranger(name(number)),
+            calls_max: WIDGET_CALLS_MAX,
+        };
         self.node_of_page(visitor).is_some_and(|node| self.make_call(visitor, node, wish))
     }
 

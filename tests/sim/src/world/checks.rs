@@ -93,7 +93,7 @@ pub struct Checks {
     owners: BTreeMap<LegId, (Owner, LegEpoch)>,
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
-    consulting: Consulting,
+    pub consulting: Consulting,
     /// The agents' legs that have stood since a machine version which noted no holds.
     old_calls: BTreeSet<LegId>,
     /// The Call-ID of each caller's leg that the log has had.

@@ -6,15 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_callcontrol::io::Source;
 use tandem_cluster::{
     calls::{
+        conference::Company,
         conversation::{Purpose, Stage},
         leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
     },
     command::{Command, Envelope, LegEnd},
     ids::{ContactId, LegId},
+    limits::PARTIES_MAX,
     machine::Machine,
     view::Goal,
 };
-use tandem_routing::entity::ContactState;
+use tandem_routing::entity::{Choice, ContactState};
 
 use super::{
     World,
@@ -28,6 +30,7 @@ struct Parties<'a> {
     agent: Option<&'a Leg>,
     second_call: Option<&'a Leg>,
     thirds: Vec<&'a Leg>,
+    guests: Vec<&'a Leg>,
 }
 
 fn calls(machine: &Machine) -> BTreeMap<ContactId, Parties<'_>> {
@@ -43,6 +46,7 @@ fn calls(machine: &Machine) -> BTreeMap<ContactId, Parties<'_>> {
             {
                 call.agent = Some(leg);
             }
+            _ if machine.guests_of(leg.contact).contains(&leg.id) => call.guests.push(leg),
             // An ordinary offer, or a callback.
             (
                 LegRole::Agent { .. },
@@ -72,18 +76,26 @@ fn wanted(machine: &Machine, contact: ContactId, call: &Parties<'_>) -> BTreeSet
     let stage = machine.conversations().get(&contact).map_or(&Stage::Talking, |row| &row.stage);
     let speaker = call.second_call.or(call.agent);
     let agent = call.agent.filter(|leg| !is_silent(leg));
+    let with_guests =
+        |legs: &[_]| [legs, &call.guests.iter().copied().map(Some).collect::<Vec<_>>()].concat();
+    let is_with_caller = machine.company_of_guests(contact) == Some(Company::Caller);
     let groups = match stage {
         _ if is_apart(machine, contact) => vec![],
         Stage::Talking => vec![vec![call.caller, agent]],
-        Stage::Holding | Stage::Returning(_) => vec![],
-        Stage::Outside(_) => vec![vec![call.caller, third]],
-        Stage::Third(it) => match it.purpose {
-            Purpose::Consult if call.second_call.is_some() => {
-                vec![vec![call.caller, agent], vec![speaker, third]]
+        Stage::Holding | Stage::Returning(_) | Stage::Briefing { .. } => vec![],
+        Stage::Outside(_) => vec![with_guests(&[call.caller, third])],
+        Stage::Third(party) => match party.purpose {
+            Purpose::Consult if is_with_caller => {
+                vec![
+                    with_guests(&[call.caller, call.second_call.and(call.agent)]),
+                    vec![speaker, third],
+                ]
             }
-            Purpose::Consult => vec![vec![speaker, third]],
-            Purpose::ThreeWay => vec![vec![call.caller, speaker, third]],
-            Purpose::Transfer => vec![],
+            Purpose::Consult => {
+                vec![vec![call.caller, call.second_call.and(agent)], with_guests(&[speaker, third])]
+            }
+            Purpose::ThreeWay => vec![with_guests(&[call.caller, speaker, third])],
+            Purpose::Transfer => vec![with_guests(&[call.caller])],
         },
     };
     let mut pairs = BTreeSet::new();
@@ -135,7 +147,8 @@ pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
             call.agent.filter(|leg| !is_silent(leg)),
         ) {
             let hears = wanted.iter().any(|(one, _)| *one == caller.id)
-                || call.thirds.iter().any(|leg| holds(leg))
+                || call.thirds.iter().chain(&call.guests).any(|leg| holds(leg))
+                || is_briefed(machine, *id)
                 || is_apart(machine, *id);
             if judges_holds && !hears && contact.on_hold.is_none() {
                 wrong.push(format!(
@@ -144,14 +157,25 @@ pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
             }
         }
     }
-    for colleague in machine.queue().colleagues().iter() {
-        let thirds = calls.get(&colleague.contact).map_or(&[][..], |call| &call.thirds);
+    for row in machine.conferences().iter() {
+        let guests = calls.get(&row.contact).map_or(0, |call| call.guests.len());
+        if guests != row.guests.len() || guests + 3 > PARTIES_MAX {
+            wrong.push(format!("S3: {row:?} has {guests} guests on the line"));
+        }
+    }
+    for colleague in machine.queue().all_colleagues() {
+        let call = calls.get(&colleague.contact);
+        let mut others = call.into_iter().flat_map(|call| call.thirds.iter().chain(&call.guests));
         let is_theirs = |leg: &&Leg| matches!(leg.role, LegRole::Agent { agent, .. } if agent == colleague.agent);
-        if !thirds.iter().any(is_theirs) {
+        if !others.any(is_theirs) {
             wrong.push(format!("R2: {} is kept busy without a leg", colleague.agent));
         }
     }
     wrong
+}
+
+fn is_briefed(machine: &Machine, id: ContactId) -> bool {
+    machine.conversations().get(&id).is_some_and(|row| matches!(row.stage, Stage::Briefing { .. }))
 }
 
 /// A party who has nobody, and waits for nobody.
@@ -165,6 +189,13 @@ fn alone(machine: &Machine, id: ContactId, call: &Parties<'_>) -> Option<&'stati
     let row = machine.conversations().get(&id).and_then(|row| row.third());
     let is_in_step = machine.visits().get(&id).is_some_and(super::visits::is_in_step);
     match call.caller {
+        _ if !call.guests.is_empty()
+            && row.is_none()
+            && !matches!(stage, Some(Stage::Outside(_))) =>
+        {
+            Some("a guest")
+        }
+        None if !call.guests.is_empty() => Some("a guest"),
         Some(_) if is_in_step && call.thirds.is_empty() => None,
         None if !call.thirds.is_empty() || call.second_call.is_some() => Some("a third party"),
         Some(_) if is_transferred && call.thirds.is_empty() => Some("the caller"),
@@ -214,10 +245,26 @@ pub fn at_relays(world: &World, contact: ContactId) -> Option<String> {
 pub struct Consulting {
     before: BTreeMap<LegId, LegId>,
     now: BTreeMap<LegId, LegId>,
+    /// What the run has reached, so that a test can tell that the judges had work.
+    pub reached: BTreeSet<&'static str>,
 }
 
 impl Consulting {
     pub(super) fn follow(&mut self, machine: &Machine) {
+        for (id, call) in calls(machine) {
+            let contact = machine.queue().contacts().get(&id);
+            let choice =
+                contact.and_then(|row| row.decision.as_ref()).map(|decision| decision.choice);
+            let is_recovering = call.guests.iter().any(|leg| leg.epoch.0 > 1);
+            let facts = [
+                ("five-parties", call.guests.len() + 3 == PARTIES_MAX),
+                ("guest-taken-over", is_recovering),
+                ("picked-up", choice == Some(Choice::PickedUp) && call.agent.is_some()),
+                ("briefing", is_briefed(machine, id)),
+            ];
+            self.reached
+                .extend(facts.into_iter().filter(|(_, holds)| *holds).map(|(what, _)| what));
+        }
         let consults = |id: &ContactId| {
             let third = machine.conversations().get(id).and_then(|row| row.third());
             third.is_some_and(|third| third.purpose == Purpose::Consult)

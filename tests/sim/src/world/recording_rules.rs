@@ -65,6 +65,8 @@ fn offers_of_second_queue(machine: &Machine, call: ContactId) -> Vec<OfferNumber
     if is_three_way {
         offers.extend(colleague.map(|row| row.offer));
     }
+    let guests = machine.queue().guests_of(call).map(|guest| guest.0);
+    offers.extend(guests.filter(|row| row.queue == second).map(|row| row.offer));
     offers
 }
 

@@ -10,6 +10,7 @@ mod kills;
 mod operations;
 mod outgoing;
 mod outgoing_kills;
+mod parties;
 mod peers;
 mod programs;
 mod recording_kills;

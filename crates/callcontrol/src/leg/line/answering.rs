@@ -7,19 +7,16 @@ use tandem_cluster::{
         leg::{Codec, LegRole},
         line::{Line, LineName},
     },
-    command::{AdmitCall, Command, LegEnd, Outcome, Rejection},
+    command::{AdmitCall, Command, KnownCall, LegEnd, Outcome, Rejection},
     ids::{LegEpoch, LegId},
     view::{LegView, Ring},
 };
-use tandem_routing::{
-    command::{DeclineCause, Rejection as QueueRejection},
-    name::{CallerNumber, Name},
-};
+use tandem_routing::command::{DeclineCause, Rejection as QueueRejection};
 
 use super::LineSide;
 use crate::{
     core::{Core, TicketUse},
-    io::{BrowserRefusal, BrowserRequestId, NoOutcome, Note, Now, Output},
+    io::{BrowserRefusal, BrowserRequestId, NoOutcome, Note, Now, Output, WidgetCall},
     leg::{Kind, Leg, MediaSide, Stage, TimerKind, facts::Fact, record},
     limits::{ADMIT_WITHIN, PHONE_REACTS_WITHIN},
 };
@@ -45,18 +42,17 @@ impl Core {
         Leg { stage: Stage::Offered, view: Some(view), ..leg }
     }
 
-    /// The leg of a call that a browser makes. It is to [be given its lines](Self::browser_takes) next. `called` is the
-    /// number of a widget.
+    /// The leg of a call that a browser makes. It is to [be given its lines](Self::browser_takes) next. `to_admit` is the
+    /// call of a widget.
     pub(crate) fn leg_from_browser(
         &mut self,
         now: Now,
         (id, kind): (LegId, Kind),
         asker: BrowserRequestId,
         first: LineName,
-        called: Option<Name>,
+        to_admit: Option<WidgetCall>,
     ) -> Leg {
-        let line =
-            LineSide { asker: Some(asker), to_admit: called, ..LineSide::new(now.instant, first) };
+        let line = LineSide { asker: Some(asker), to_admit, ..LineSide::new(now.instant, first) };
         Leg { stage: Stage::Offered, ..self.leg_in_browser(now, (id, LegEpoch(1)), kind, line) }
     }
 
@@ -96,8 +92,8 @@ impl Core {
     /// The relay has made the session on the line that the browser has named.
     pub(crate) fn line_is_ready(&mut self, now: Now, leg: &mut Leg) {
         let Some(line) = leg.signalling.line_mut() else { return };
-        if let Some(called) = line.to_admit.take() {
-            return self.admit_from_widget(leg, called);
+        if let Some(call) = line.to_admit.take() {
+            return self.admit_from_widget(leg, call);
         }
         let ring_ms = u64::try_from((now.instant - line.rung).as_millis()).unwrap_or(u64::MAX);
         match leg.kind {
@@ -124,20 +120,24 @@ impl Core {
         self.sync_media(leg);
     }
 
-    /// Nothing that a visitor's page says about them is believed, so they have no number.
-    fn admit_from_widget(&mut self, leg: &mut Leg, called: Name) {
+    fn admit_from_widget(&mut self, leg: &mut Leg, call: WidgetCall) {
         let Some((dialog, media)) = leg.record_of_line().zip(record::media(&leg.media)) else {
             return self.browser_is_not_reached(leg);
         };
-        let (caller, ingress) = (CallerNumber::default(), self.settings.site.clone());
-        let command = Command::AdmitCall(Box::new(AdmitCall {
+        let WidgetCall { called, caller, attributes } = call;
+        let call = AdmitCall {
             leg: leg.id,
             called,
             caller,
-            ingress,
+            ingress: self.settings.site.clone(),
             dialog,
             media,
-        }));
+        };
+        let command = if attributes.is_empty() {
+            Command::AdmitCall(Box::new(call))
+        } else {
+            Command::AdmitKnownCall(Box::new(KnownCall { call, attributes }))
+        };
         let ticket = self.ticket(TicketUse::Admission(leg.id));
         self.output(Output::Propose { ticket, command, within: ADMIT_WITHIN });
     }

@@ -15,7 +15,10 @@ use tandem_cluster::calls::{
 };
 
 use super::{Kind, Leg, Stage};
-use crate::{io::BrowserRequestId, limits::LOST_LINES_KEPT};
+use crate::{
+    io::{BrowserRequestId, WidgetCall},
+    limits::LOST_LINES_KEPT,
+};
 
 /// What the owner of a leg knows of its browser.
 #[derive(Debug)]
@@ -32,7 +35,7 @@ pub(crate) struct LineSide {
     /// Who waits to hear whether the call that the browser has made comes about.
     asker: Option<BrowserRequestId>,
     /// Present for a widget's caller whom the log has not been asked to admit yet.
-    to_admit: Option<tandem_routing::name::Name>,
+    to_admit: Option<WidgetCall>,
 }
 
 impl LineSide {

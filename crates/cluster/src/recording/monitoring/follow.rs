@@ -35,12 +35,14 @@ impl Machine {
         self.queue.recording_rules(self.queue.queues().get(&contact.queue)?)
     }
 
-    /// The caller's queue, and that of a colleague who has joined them from another.
+    /// The caller's queue, and those of the colleagues who have joined them from others.
     pub(crate) fn queues_of_talk(&self, id: ContactId) -> impl Iterator<Item = &Queue> {
         let own = self.queue.contacts().get(&id).map(|row| row.queue);
-        let is_three_way = self.third_of(id).is_some_and(|it| it.purpose == Purpose::ThreeWay);
+        let is_three_way =
+            self.third_of(id).is_some_and(|third| third.purpose == Purpose::ThreeWay);
         let colleague = if is_three_way { self.queue.colleagues().get(&id) } else { None };
-        let ids = own.into_iter().chain(colleague.and_then(|row| row.queue));
+        let joined = self.queue.guests_of(id).map(|guest| &guest.0).chain(colleague);
+        let ids = own.into_iter().chain(joined.filter_map(|row| row.queue));
         ids.filter_map(|queue| self.queue.queues().get(&queue))
     }
 

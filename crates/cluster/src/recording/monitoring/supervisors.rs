@@ -204,7 +204,9 @@ impl Machine {
                 if self.legs().get(&leg).is_none_or(|row| row.phase != LegPhase::Active) {
                     return Err(Refusal::NotAnsweredYet);
                 }
-                self.check_plain_talk(contact)?;
+                if self.joined_third(contact).is_none() {
+                    self.check_plain_talk(contact)?;
+                }
                 if let Some(row) =
                     self.queue.agents().get(&agent).filter(|row| !row.has_room(Channel::Voice))
                 {
@@ -221,6 +223,7 @@ impl Machine {
         let Supervisor { contact, leg, agent, .. } = *supervisor;
         self.tell_of_supervisor(supervisor, SupervisorRequest::TakeOver);
         self.remove_supervisor(supervisor);
+        self.make_third_a_guest(contact);
         let offer = self.queue.call_colleague(contact, agent, events);
         self.queue.colleague_answered(contact, events);
         self.update_leg(leg, |row| row.role = LegRole::Agent { agent, offer });

@@ -19,7 +19,7 @@ use tandem_routing::{
 use super::{CallMonitoring, Mode, Supervisor};
 use crate::{
     calls::{
-        conversation::{Purpose, Stage},
+        conversation::Stage,
         leg::{Leg, LegPhase, LegRole},
     },
     hearing::is_deaf,
@@ -160,13 +160,11 @@ impl Machine {
         if supervisor.mode != Mode::Join || self.is_on_hold(id) {
             return Vec::new();
         }
-        let third = self.third_of(id).filter(|third| third.purpose == Purpose::ThreeWay);
-        let agent =
-            third.and_then(|third| third.second_call).or(self.agents_leg(id).map(|leg| leg.id));
-        [self.callers_leg(id).map(|leg| leg.id), agent, third.and_then(|third| third.party.leg())]
-            .into_iter()
-            .flatten()
-            .collect()
+        let circle = self.third_of(id).map(|third| self.circle(id, third)).unwrap_or_default();
+        if self.callers_leg(id).is_some_and(|caller| circle.contains(&caller.id)) {
+            return circle;
+        }
+        self.callers_leg(id).into_iter().chain(self.agents_leg(id)).map(|leg| leg.id).collect()
     }
 
     fn supervisors_goal(
@@ -199,6 +197,7 @@ fn hears_nobody(goal: &Goal) -> bool {
         Goal::Confer(parties) => parties.iter().all(holds),
         Goal::Treat
         | Goal::Ring(_)
+        | Goal::Brief(_)
         | Goal::RingBack
         | Goal::Silence
         | Goal::Return(_)

@@ -39,7 +39,7 @@ fn when_cut_off(sim: &mut Sim, site: &str, choice: &str) {
     set(sim, Kind::Site, site, "when_cut_off", choice);
 }
 
-fn set(sim: &mut Sim, kind: Kind, thing: &str, key: &str, choice: impl Into<Value>) {
+pub(crate) fn set(sim: &mut Sim, kind: Kind, thing: &str, key: &str, choice: impl Into<Value>) {
     let changes = vec![Change { key: key.into(), edit: Edit::Set(choice.into()) }];
     let spec = SettingsSpec { kind, name: name(thing), changes, if_missing: IfMissing::Create };
     sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: Box::new(spec) }).unwrap();

@@ -148,6 +148,9 @@ pub(crate) fn label(command: &Command) -> &'static str {
         // And these in `teams`.
         Command::Alert(_) => "alert",
         Command::SavedReport(_) => "saved_report",
+        // And these in `parties`.
+        Command::PickUp { .. } => "pick_up",
+        Command::AdmitKnownCall(_) => "admit_known_call",
     }
 }
 

@@ -17,6 +17,7 @@ mod kept;
 mod lines;
 mod numbers;
 mod outgoing;
+mod parties;
 mod prompts;
 pub(crate) mod recording;
 mod records;

@@ -82,7 +82,7 @@ impl Center {
             }
             // Transfers and placed calls need legs, so the tests of `crates/cluster` play them.
             Event::ContactTransferred { .. }
-            | Event::ColleagueReleased(_)
+            | Event::ColleagueReleased { .. }
             | Event::ContactPlaced(_)
             | Event::CallFailed { .. } => return None,
             Event::AgentChanged(_) => return None,

@@ -95,6 +95,9 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::Name(Some(Kind::Team)) => word(TEAMS),
         Shape::Written(Syntax::Prompt) => word(&["welcome", "number-1", "busy"]),
         Shape::Written(Syntax::Language) => word(&["de", "pt-br"]),
+        Shape::Written(Syntax::Key) => {
+            word(&["MCowBQYDK2VwAyEAGb9ECWmEzf6FQbrBZ9w7lshQhqowtrbLDFw4rXAxZuE="])
+        }
         Shape::Written(Syntax::Fingerprint) => Just(settings::Value::Text("0a".repeat(32))).boxed(),
         Shape::Written(Syntax::Region) => word(&["DE", "BR"]),
         Shape::Name(None) => word(SKILLS),
