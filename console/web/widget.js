@@ -9,7 +9,8 @@
     number: script.dataset.number ?? "",
     language: script.dataset.language ?? document.documentElement.lang,
   };
-  frame.src = new URL(`/call.html?${new URLSearchParams(query)}`, script.src).href;
+  // What stands behind the # is sent to no server, so no proxy logs the claims.
+  frame.src = new URL(`/call.html?${new URLSearchParams(query)}#${script.dataset.claims ?? ""}`, script.src).href;
   frame.allow = "microphone; autoplay";
   frame.title = script.dataset.title ?? "Call us";
   Object.assign(frame.style, { border: "0", width: "320px", maxWidth: "100%", height: "150px" });

@@ -43,16 +43,30 @@ export async function phoneForDialling() {
   return running.value;
 }
 
-let expectedUntilMs = 0;
+/** The kinds of calls that ring for each thing that a user can ask for. */
+const KINDS = { call: ["own", "supervision"], pickup: ["queue", "colleague"] };
 
-/** Lets the phone answer by itself when it rings for what the user is about to ask for. */
-export function expectOwnCall() {
-  expectedUntilMs = Date.now() + OWN_CALL_WITHIN_MS;
+let expected = { kinds: /** @type {string[]} */ ([]), untilMs: 0 };
+
+/**
+ * Lets the phone answer by itself when it rings for what the user is about to ask for.
+ * @param {keyof typeof KINDS} wish
+ */
+export function expectOwnCall(wish = "call") {
+  expected = { kinds: KINDS[wish], untilMs: Date.now() + OWN_CALL_WITHIN_MS };
 }
 
-/** True once for each such click. Nobody else can open the microphone by placing a call in the agent's name. */
-export function takeExpectedCall() {
-  const isExpected = Date.now() < expectedUntilMs;
-  expectedUntilMs = 0;
+export function forgetOwnCall() {
+  expected.untilMs = 0;
+}
+
+/**
+ * True once for each such click. Nobody else can open the microphone by placing a call in the agent's name.
+ * @param {string} kind Of the call that rings.
+ */
+export function takeExpectedCall(kind) {
+  if (!expected.kinds.includes(kind)) return false;
+  const isExpected = Date.now() < expected.untilMs;
+  forgetOwnCall();
   return isExpected;
 }

@@ -54,6 +54,20 @@ async function ask(name, request) {
   throw Object.assign(new Error(reply.body.message), { code });
 }
 
+/**
+ * A visitor whose claims are refused, perhaps because the page has been open for long, calls as a stranger.
+ * @param {string[]} lines
+ */
+async function placeCall(lines) {
+  const claims = location.hash.slice(1);
+  const reply = await ask("Widgets.Call", { lines, claims }).catch((error) => {
+    if (!claims || error.code !== "invalid_argument") throw error;
+    console.warn(`The visitor calls as a stranger. ${error.message}`);
+    return ask("Widgets.Call", { lines });
+  });
+  return reply.call;
+}
+
 /** @type {Port} */
 const port = {
   listsLines: false,
@@ -103,11 +117,8 @@ function start() {
     step = "placing";
     for (let tries = 1; phone === own; tries++) {
       try {
-        const call = await own.begin(
-          { kind: "widget", party: "" },
-          async (lines) => (await ask("Widgets.Call", { lines })).call,
-        );
-        return phone === own ? keep({ call }) : await port.tell("HangUp", call, []);
+        const id = await own.begin({ kind: "widget", party: "" }, placeCall);
+        return phone === own ? keep({ call: id }) : await port.tell("HangUp", id, []);
       } catch (error) {
         const mayRepeat = /** @type {{ code?: string }} */ (error).code === "unavailable" && tries < origins.length;
         if (phone === own && !mayRepeat) finish(reasonOf(error));

@@ -15,8 +15,8 @@ import {
   select,
 } from "../../lib/controls.js";
 import { dateAndTime, daysAgo, duration, sortable, timeOfDay } from "../../lib/format.js";
-import { queueName } from "../../lib/names.js";
-import { expectOwnCall, phoneForDialling } from "../../lib/own-phone.js";
+import { agentName, queueName } from "../../lib/names.js";
+import { expectOwnCall, forgetOwnCall, phoneForDialling } from "../../lib/own-phone.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
@@ -24,7 +24,7 @@ import { card, empty, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { Directory } from "./directory.js";
 
-/** @import { ContactRecord, DeskQueue } from "../../../api" */
+/** @import { ContactRecord, DeskQueue, RingingCall } from "../../../api" */
 /** @import { Actions } from "./directory.js" */
 /** @typedef {{ agent: string, queues: DeskQueue[] }} Own */
 
@@ -95,6 +95,28 @@ function Abandoned({ agent }) {
     <p>${button(t.common.close, closeDialog)}</p>`;
 }
 
+/** @param {{ agent: string }} props */
+function Ringing({ agent }) {
+  const list = useCall("Dialling.ListRinging", { agent, tenant: tenant() }, { everyMs: 1_000 });
+  const pickUp = async (/** @type {string} */ from) => {
+    expectOwnCall("pickup");
+    await change("Dialling.PickUp", { agent, from, tenant: tenant() }).catch((error) => {
+      forgetOwnCall();
+      throw error;
+    });
+    closeDialog();
+  };
+  /** @param {RingingCall} call */
+  const entry = ({ agent: from, caller, queue }) => html`
+    <li class="row nowrap" key=${from}>
+      <span class="grow">${agentName(from)} <span class="muted">${hasNumber(caller) ? caller : t.desk.withheld} · ${queueName(queue)}</span></span>
+      ${action(t.calling.pickUp, () => pickUp(from), "small", { "aria-label": `${t.calling.pickUp}: ${agentName(from)}` })}
+    </li>`;
+  return html`
+    ${loaded(list, ({ calls }) => (calls.length === 0 ? empty(t.calling.noneRinging) : html`<ul class="list directory">${calls.map(entry)}</ul>`))}
+    <p>${button(t.common.close, closeDialog)}</p>`;
+}
+
 /** @param {Own & { contact?: string }} props */
 function PromiseForm({ agent, queues, contact }) {
   const { queue, choice } = useQueue(queues);
@@ -148,6 +170,7 @@ export function Calling({ agent, queues, isInCall }) {
       html`<div class="row">
         ${button(t.calling.call, () => openDialog(t.calling.call, html`<${Dial} agent=${agent} queues=${queues} />`))}
         ${may("Dialling.ListAbandoned") && button(t.calling.abandoned, () => openDialog(t.calling.abandoned, html`<${Abandoned} agent=${agent} />`))}
+        ${may("Dialling.PickUp") && button(t.calling.ringing, () => openDialog(t.calling.ringing, html`<${Ringing} agent=${agent} />`))}
         ${promise({ agent, queues })}
       </div>`
     }

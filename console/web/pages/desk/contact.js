@@ -14,49 +14,58 @@ import { oversightActions, oversightBadges } from "../contacts/oversight.js";
 import { callBack, hasNumber, promise } from "./calling.js";
 import { Directory } from "./directory.js";
 
-/** @import { Contact, DeskContact } from "../../../api" */
+/** @import { Contact, DeskContact, Guest } from "../../../api" */
 /** @import { Actions } from "./directory.js" */
+
+/** A call has five parties at most: these, the caller, the agent, and the one whom the agent has called last. */
+const GUESTS_MAX = 2;
 
 /**
  * @param {string} id
  * @param {string} agent
+ * @param {"handOn" | "addParty"} purpose
  */
-function handOn(id, agent) {
+function callAnother(id, agent, purpose) {
   /** @type {Actions} */
   const actions = (name, target) => {
     const start = (/** @type {"Conversations.Consult" | "Conversations.Transfer"} */ how) => () =>
       change(how, { id, ...target, tenant: tenant() }).finally(closeDialog);
     return html`
       ${action(t.desk.consult, start("Conversations.Consult"), "small", { "aria-label": `${t.desk.consult}: ${name}` })}
-      ${action(t.desk.transfer, start("Conversations.Transfer"), "small", { "aria-label": `${t.desk.transfer}: ${name}` })}`;
+      ${purpose === "handOn" && action(t.desk.transfer, start("Conversations.Transfer"), "small", { "aria-label": `${t.desk.transfer}: ${name}` })}`;
   };
-  openDialog(t.desk.handOn, html`<${Directory} agent=${agent} actions=${actions} /><p>${cancel()}</p>`);
+  openDialog(t.desk[purpose], html`<${Directory} agent=${agent} actions=${actions} /><p>${cancel()}</p>`);
 }
 
 /**
  * @param {Contact} contact
  * @param {string} agent
  */
-function callActions({ id, state, direction, conversation, on_hold_ms }, agent) {
+function callActions({ id, state, direction, conversation, on_hold_ms, agent: leader }, agent) {
   const which = { id, tenant: tenant() };
   const hangUp = action(t.desk.hangUp, () => change("Contacts.End", which), "danger");
   if (state === "calling" && isPlaced(direction))
     return html`<span class="muted grow">${t.calling.underWay}</span>${hangUp}`;
   if (state !== "connected")
     return html`<span class="muted">${state === "calling" ? t.desk.callingBack : running.value ? t.phone.pickUp : t.desk.pickUp}</span>`;
+  if (leader !== agent) return html`<span class="muted">${t.desk.takesPart(agentName(leader))}</span>`;
   const resume = (/** @type {string} */ label, /** @type {"" | "primary"} */ look) =>
     action(label, () => change("Conversations.Resume", which), look);
   const complete = action(t.desk.complete, () => change("Conversations.Transfer", which), "primary");
+  if (conversation?.state === "briefing")
+    return html`<span class="muted grow">${t.desk.briefing}</span>${resume(t.desk.skip, "")}`;
   if (conversation && conversation.state !== "holding") {
     const isTalking = conversation.party_state === "answered" && conversation.state === "consulting";
+    const [isJoined, guests] = [conversation.state === "three-way", conversation.guests.length];
     return html`
       ${conversation.state !== "transferring" && complete}
-      ${isTalking && action(t.desk.join, () => change("Conversations.Join", which))}
-      ${resume(t.desk.backToCaller, "")}`;
+      ${isTalking && action(guests > 0 ? t.desk.joinAll : t.desk.join, () => change("Conversations.Join", which))}
+      ${isJoined && guests < GUESTS_MAX && button(t.desk.addParty, () => callAnother(id, agent, "addParty"))}
+      ${!(isJoined && guests > 0) && resume(t.desk.backToCaller, "")}`;
   }
   return html`
     ${conversation ? resume(t.desk.resume, "primary") : on_hold_ms === undefined && action(t.desk.hold, () => change("Conversations.Hold", which))}
-    ${button(t.desk.handOn, () => handOn(id, agent))}
+    ${button(t.desk.handOn, () => callAnother(id, agent, "handOn"))}
     ${hangUp}`;
 }
 
@@ -72,6 +81,25 @@ function writtenActions({ id, state }, agent) {
   return html`
     ${action(t.desk.finish, () => change("Contacts.End", { id, by: "agent", tenant: tenant() }), "primary")}
     ${action(t.desk.giveBack, () => change("Contacts.GiveBack", which))}`;
+}
+
+/**
+ * The parties of a conference besides its caller and its agent, who alone can drop them.
+ * @param {Contact} contact
+ * @param {string} agent
+ */
+function parties({ id, conversation, agent: leader }, agent) {
+  if (!conversation?.guests.length) return null;
+  const joined = conversation.state === "three-way" ? [...conversation.guests, conversation] : conversation.guests;
+  const entry = (/** @type {Guest} */ { party, agent: colleague }, /** @type {number} */ at) => {
+    const name = agentName(colleague) || t.desk.outsideParty(at + 1);
+    const drop = () => change("Conversations.Drop", { id, party, tenant: tenant() });
+    return html`<li class="row nowrap" key=${party}>
+      <span class="grow">${name}</span>
+      ${leader === agent && action(t.desk.drop, drop, "small", { "aria-label": `${t.desk.drop}: ${name}` })}
+    </li>`;
+  };
+  return html`<ul class="list directory" aria-label=${t.desk.parties}>${joined.map(entry)}</ul>`;
 }
 
 /**
@@ -96,7 +124,8 @@ export function contactCard({ contact, record_url, typed }, agent, flows) {
   const isMessage = visit?.voicemail_ms !== undefined;
   const party =
     conversation &&
-    conversation.state !== "holding" &&
+    conversation.party_state !== "" &&
+    !(conversation.state === "three-way" && conversation.guests.length > 0) &&
     (agentName(conversation.agent) || queueName(conversation.queue) || t.desk.number);
   const kind = isMessage ? t.desk.voicemail : word(direction === "incoming" ? channel : direction);
   const stateText = channel !== "voice" && state === "connected" ? t.desk.taken : word(state);
@@ -121,12 +150,13 @@ export function contactCard({ contact, record_url, typed }, agent, flows) {
         ...Object.entries(visit?.attributes ?? {}),
         [word(conversation?.state ?? ""), party ? `${party} (${word(conversation.party_state)})` : ""],
       ])}
+      ${parties(contact, agent)}
       ${isMessage && (may("Contacts.GetVoicemail") ? player(id, t.desk.voicemail, hear) : html`<p class="hint">${t.desk.mayNotHear}</p>`)}
       ${channel !== "voice" && !isMessage && state === "connected" && html`<p class="hint">${t.desk.textIsElsewhere}</p>`}
       <${Help} key=${id} contact=${contact} />
       ${record_url.startsWith("https://") && html`<p><a href=${record_url} target="_blank" rel="noopener noreferrer">${t.desk.record}</a></p>`}
       <div class="row">${channel === "voice" ? callActions(contact, agent) : writtenActions(contact, agent)}</div>
-      ${channel === "voice" && state === "connected" && html`<div class="row">${oversightActions(contact, flows)}${later}</div>`}
+      ${channel === "voice" && state === "connected" && contact.agent === agent && html`<div class="row">${oversightActions(contact, flows)}${later}</div>`}
       ${isMessage && isReachable && html`<div class="row">${callBack(id, agent, "")}${later}</div>`}
     </div></section>`;
 }

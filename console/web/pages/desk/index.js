@@ -19,7 +19,7 @@ import { agentState } from "../agents/index.js";
 import { canBePhone, PhoneOffer } from "../phone/offer.js";
 import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
-import { Recent, useRecent, Voicemails } from "./lists.js";
+import { Day, Recent, useRecent, Voicemails } from "./lists.js";
 import { Notes } from "./notes.js";
 
 /** @import { DeskChoices, DeskContact, DeskState } from "../../../api" */
@@ -171,8 +171,8 @@ function Desk({ agent }) {
   return html`
     <div class="stack">
       <div class="stack live">
-        <${State} desk=${desk} choices=${choices} />
         ${desk.contacts.map((one) => contactCard(one, agent, choices?.flows ?? []))}
+        <${State} key="state" desk=${desk} choices=${choices} />
       </div>
       ${!isInCall && failure(recent.data?.records[0])}
       ${!!desk.agent?.capacity.voice && html`<div class="row"><${PhoneOffer} agent=${agent} /></div>`}
@@ -181,6 +181,7 @@ function Desk({ agent }) {
     ${open.size > 0 && html`<div class="stack">${[...open].map(outcome)}</div>`}
     <div class="stack">
       <${Voicemails} agent=${agent} />
+      <${Day} agent=${agent} />
       <${Recent} agent=${agent} queues=${desk.queues} list=${recent} />
       ${mayAsk && html`<p>${button(t.desk.notify, () => Notification.requestPermission().then(() => redraw({})), "small")}</p>`}
     </div>`;

@@ -1,14 +1,14 @@
-// The desk's lists: voicemail that waits, and the agent's latest contacts.
+// The desk's lists: voicemail that waits, the agent's day, and their latest contacts.
 
 import { useMemo } from "preact/hooks";
 import { change } from "../../lib/api.js";
 import { action, button, cancel, closeDialog, openDialog } from "../../lib/controls.js";
-import { duration, timeOfDay, word } from "../../lib/format.js";
+import { count, duration, timeOfDay, word } from "../../lib/format.js";
 import { queueName } from "../../lib/names.js";
 import { useCall } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
-import { seesNumbers } from "../../lib/session.js";
-import { card, html, loaded } from "../../lib/ui.js";
+import { may, seesNumbers } from "../../lib/session.js";
+import { card, facts, html, loaded } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { OutcomeForm } from "../contacts/outcome.js";
 import { callBack, hasNumber } from "./calling.js";
@@ -49,6 +49,25 @@ export function useRecent(agent, ended) {
   // A new time asks again.
   const from_utc_ms = useMemo(() => Date.now() - SHIFT_MS, [ended]);
   return useCall("Contacts.Search", { agent, tenant: tenant(), from_utc_ms, page_size: ROWS }, { afterMs: 300 });
+}
+
+/** @param {{ agent: string }} props */
+export function Day({ agent }) {
+  const request = { agent, tenant: tenant(), from_utc_ms: new Date().setHours(0, 0, 0, 0) };
+  const day = useCall("Desk.Day", may("Desk.Day") ? request : null, { everyMs: 30_000 }).data;
+  if (!day) return null;
+  const handled = day.answered > 0 ? duration((day.talk_ms + day.wrap_up_ms) / day.answered) : "";
+  return card(
+    { title: t.desk.day.title },
+    facts([
+      [t.desk.day.answered, count(day.answered)],
+      [t.desk.day.missed, day.missed > 0 ? count(day.missed) : ""],
+      [t.desk.day.talked, duration(day.talk_ms)],
+      [t.desk.day.handling, handled],
+      [t.desk.day.ready, duration(day.available_ms)],
+      [t.desk.day.away, duration(day.not_ready_ms)],
+    ]),
+  );
 }
 
 /** @param {ContactRecord} record */

@@ -1,5 +1,6 @@
 // The phone's bar, which stands above every page while this browser is a phone.
 
+import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { button, openDialog } from "../../lib/controls.js";
 import { agentName, queueName } from "../../lib/names.js";
@@ -21,13 +22,12 @@ const LOOK_EVERY_MS = 50;
 const ENDED_LOOK_EVERY_MS = 1_000;
 
 /** A phone whose session has ended during a call. It goes on until the call is over, or its user has signed in again. */
-let kept = /** @type {{ whose: string, own: AgentsPhone, timer: number } | undefined} */ (undefined);
+let kept = /** @type {{ whose: string, own: AgentsPhone, release: () => void } | undefined} */ (undefined);
 
 /** @param {Whose} whose */
 function begin(whose) {
   const before = kept;
-  kept = undefined;
-  clearInterval(before?.timer);
+  before?.release();
   if (before?.whose === JSON.stringify(whose)) return before.own;
   before?.own.stop();
   return new AgentsPhone(whose);
@@ -36,19 +36,25 @@ function begin(whose) {
 /** @type {(whose: Whose, own: AgentsPhone) => void} */
 function end(whose, own) {
   if (!own.phone?.isSpokenTo) return own.stop();
-  const timer = setInterval(() => {
-    if (own.phone?.isSpokenTo) return;
+  // The microphone is still open, so the sign-in page must say that.
+  const place = document.body.insertBefore(document.createElement("aside"), document.body.firstChild);
+  const release = () => {
     clearInterval(timer);
+    place.remove();
     kept = undefined;
-    own.stop();
-  }, ENDED_LOOK_EVERY_MS);
-  kept = { whose: JSON.stringify(whose), own, timer };
+  };
+  const stop = () => [release(), own.stop()];
+  const timer = setInterval(() => own.phone?.isSpokenTo || stop(), ENDED_LOOK_EVERY_MS);
+  render(notice(html`${t.phone.goesOn} ${button(t.phone.leave, stop, "small")}`, "warn"), place);
+  kept = { whose: JSON.stringify(whose), own, release };
 }
 
 /** @param {LineCall} call */
 function title({ kind, party, queue }) {
   const about = kind === "queue" ? queueName(queue) : t.phone.kinds[kind];
-  return [about, ["queue", "emergency"].includes(kind) && party].filter(Boolean).join(" · ");
+  return [about, ["queue", "emergency"].includes(kind) && (party === "withheld" ? t.desk.withheld : party)]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 /**
@@ -60,7 +66,7 @@ function useAnswering(phone, ringing) {
   const [isManual, setManual] = useState(false);
   useEffect(() => {
     if (!phone || !ringing) return;
-    if (ringing.auto_answer || (["own", "supervision"].includes(ringing.kind) && takeExpectedCall())) {
+    if (ringing.auto_answer || takeExpectedCall(ringing.kind)) {
       // A caller must not be connected with somebody who cannot speak.
       const timer = setInterval(
         () => (phone.canSpeak && !phone.shown.talking ? phone.answer() : setManual(true)),

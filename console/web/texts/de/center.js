@@ -233,6 +233,7 @@ export const story = {
     const why = {
       preferred: "Er hat auf diese Person gewartet",
       "preferred-site": `Diese Person war am bevorzugten Standort nach der Regel „${strategy}“ die erste`,
+      "picked-up": "Diese Person hat ihn herangeholt, als er bei jemand anderem klingelte",
       "last-resort": "Niemand sonst war frei, obwohl diese Person ihn zuvor verloren hatte",
     }[choice];
     return `Der Kontakt wurde ${agent} in ${site} angeboten. ${why ?? `Diese Person war nach der Regel „${strategy}“ die erste`}. Sie war seit ${idle} frei.${next_agent ? ` Als Nächstes wäre ${next_agent} dran gewesen.` : ""}`;
@@ -367,6 +368,9 @@ export const reports = {
 export const calling = {
   abandoned: "Aufgelegte Anrufe",
   call: "Anrufen",
+  noneRinging: "Es klingelt kein Anruf, den Sie heranholen könnten. Diese Liste aktualisiert sich von selbst.",
+  pickUp: "Heranholen",
+  ringing: "Klingelt bei Kollegen",
   cancelPromise: (number) => `Rückruf an ${number} absagen`,
   failures: {
     busy: "Ihr letzter Anruf wurde nicht angenommen: Es ist besetzt.",
@@ -396,6 +400,23 @@ export const desk = {
   addOutcome: "Ergebnis eintragen",
   afterwards: (state) => `Nach diesem Kontakt: ${state}`,
   alert: (queue) => `Neuer Kontakt in ${queue}`,
+  addParty: "Teilnehmer hinzufügen",
+  briefing: "Sie hören die Ansage der Warteschlange. Der Anrufer wartet noch.",
+  drop: "Trennen",
+  joinAll: "Mit allen sprechen",
+  parties: "Weitere Teilnehmer",
+  skip: "Überspringen",
+  day: {
+    title: "Mein Tag",
+    answered: "Angenommen",
+    missed: "Verpasst",
+    talked: "Gesprochen",
+    handling: "Mittlere Bearbeitungszeit",
+    ready: "Bereit",
+    away: "Nicht bereit",
+  },
+  outsideParty: (/** @type {number} */ number) => `Externer Teilnehmer ${number}`,
+  takesPart: (/** @type {string} */ name) => `Sie nehmen an einem Gespräch teil, das ${name} führt.`,
   backToCaller: "Zurück zum Anrufer",
   callingBack: "Der Anrufer wird zurückgerufen.",
   complete: "Anrufer übergeben",

@@ -21,7 +21,11 @@ export const phone = {
   keypad: "Tastenfeld",
   dial: "Wählen",
   headset: "Headset",
-  keysHint: "Klicken oder tippen Sie die Tasten. Die Gegenseite hört sie.",
+  keysHint:
+    "Klicken oder tippen Sie die Tasten. Die Gegenseite hört sie, aber * beginnt einen Befehl, und ** sendet einen Stern.",
+  goesOn:
+    "Ihr Gespräch läuft weiter, und Ihr Mikrofon ist offen. Melden Sie sich wieder an, um es zu halten oder zu beenden.",
+  leave: "Gespräch verlassen",
   useHere: "Hier verwenden",
   hear: "Ton einschalten",
   microphone: "Mikrofon",

@@ -228,6 +228,7 @@ export const story = {
     const why = {
       preferred: "it was waiting for them",
       "preferred-site": `they were first by ${strategy.toLowerCase()} at the site that it preferred`,
+      "picked-up": "they picked it up while it rang at a colleague",
       "last-resort": "nobody else was free, although they had dropped it before",
     }[choice];
     const next = next_agent ? ` ${next_agent} would have been next.` : "";
@@ -355,6 +356,9 @@ export const reports = {
 export const calling = {
   abandoned: "Abandoned calls",
   call: "Call",
+  noneRinging: "No call rings that you could pick up. This list follows by itself.",
+  pickUp: "Pick up",
+  ringing: "Ringing at colleagues",
   /** @type {Text} */ cancelPromise: (number) => `Cancel the callback to ${number}`,
   /** @type {Record<string, string>} */
   failures: {
@@ -384,6 +388,23 @@ export const desk = {
   addOutcome: "Add outcome",
   /** @type {Text} */ afterwards: (state) => `After this contact: ${state.toLowerCase()}`,
   /** @type {Text} */ alert: (queue) => `New contact in ${queue}`,
+  addParty: "Add a party",
+  briefing: "You hear the queue's briefing. The caller still waits.",
+  drop: "Drop",
+  joinAll: "Talk all together",
+  parties: "Further parties",
+  skip: "Skip",
+  day: {
+    title: "My day",
+    answered: "Answered",
+    missed: "Missed",
+    talked: "Talked",
+    handling: "Mean handling time",
+    ready: "Ready",
+    away: "Not ready",
+  },
+  outsideParty: (/** @type {number} */ number) => `Outside party ${number}`,
+  takesPart: (/** @type {string} */ name) => `You take part in a call that ${name} leads.`,
   backToCaller: "Back to the caller",
   callingBack: "The caller is being called back.",
   complete: "Hand the caller over",

@@ -222,6 +222,7 @@ export const story = {
     const why = {
       preferred: "оно ждало именно этого оператора",
       "preferred-site": `на предпочтительной площадке он был первым по правилу «${strategy}»`,
+      "picked-up": "он перехватил звонок, пока тот звонил у коллеги",
       "last-resort": "других свободных не было, хотя раньше он его уже потерял",
     }[choice];
     return `Обращение получил оператор ${agent} (${site}): ${why ?? `он был первым по правилу «${strategy}»`}. Он был свободен ${idle}.${next_agent ? ` Следующим был бы ${next_agent}.` : ""}`;
@@ -355,6 +356,9 @@ export const reports = {
 export const calling = {
   abandoned: "Потерянные звонки",
   call: "Позвонить",
+  noneRinging: "Нет звонков, которые вы могли бы перехватить. Список обновляется сам.",
+  pickUp: "Перехватить",
+  ringing: "Звонит у коллег",
   cancelPromise: (number) => `Отменить звонок на ${number}`,
   failures: {
     busy: "Ваш последний звонок не принят: занято.",
@@ -384,6 +388,23 @@ export const desk = {
   addOutcome: "Указать результат",
   afterwards: (state) => `После этого обращения: ${state.toLowerCase()}`,
   alert: (queue) => `Новое обращение: ${queue}`,
+  addParty: "Добавить участника",
+  briefing: "Вы слышите объявление очереди. Абонент ещё ждёт.",
+  drop: "Отключить",
+  joinAll: "Говорить всем вместе",
+  parties: "Другие участники",
+  skip: "Пропустить",
+  day: {
+    title: "Мой день",
+    answered: "Принято",
+    missed: "Пропущено",
+    talked: "В разговоре",
+    handling: "Среднее время обработки",
+    ready: "Готов",
+    away: "Не готов",
+  },
+  outsideParty: (/** @type {number} */ number) => `Внешний участник ${number}`,
+  takesPart: (/** @type {string} */ name) => `Вы участвуете в разговоре, который ведёт ${name}.`,
   backToCaller: "Вернуться к абоненту",
   callingBack: "Идёт обратный звонок абоненту.",
   complete: "Передать абонента",
