@@ -44,6 +44,9 @@ pub(super) struct Handshakes {
     certificate: DtlsCertificate,
     config: Arc<Config>,
     running: HashMap<Arc<str>, Handshake>,
+    /// Those of connected lines that have nothing left to repeat. They read the alert by which a browser closes its line,
+    /// which is all that a relay hears of that while it is cut off from the browser's node.
+    finished: HashMap<Arc<str>, Handshake>,
     output: Vec<u8>,
 }
 
@@ -90,6 +93,7 @@ impl Handshakes {
             },
             config: Arc::new(config),
             running: HashMap::new(),
+            finished: HashMap::new(),
             output: vec![0; OUTPUT_BYTES_MAX],
         })
     }
@@ -118,6 +122,7 @@ impl Handshakes {
             if swept.elapsed() >= LINES_SWEPT_EVERY {
                 swept = Instant::now();
                 plane.sweep_lines(lines);
+                self.finished.retain(|_, handshake| handshake.line.source().is_some());
             }
         }
     }
@@ -129,6 +134,7 @@ impl Handshakes {
         HandshakePacket { line, path, bytes }: HandshakePacket,
     ) {
         let name = Arc::clone(&line.name);
+        self.running.extend(self.finished.remove_entry(&name));
         if !self.running.contains_key(&name) && line.source().is_some() {
             return;
         }
@@ -149,7 +155,9 @@ impl Handshakes {
 
     fn repeat_due(&mut self, plane: &MediaPlane, lines: &Lines) {
         let (now, relays_now) = (Instant::now(), plane.clock.now());
-        self.running.retain(|_, handshake| handshake.line.may_shake_hands(relays_now));
+        let over =
+            self.running.extract_if(|_, handshake| !handshake.line.may_shake_hands(relays_now));
+        self.finished.extend(over.filter(|(_, handshake)| handshake.line.source().is_some()));
         let due = self.running.iter().filter(|(_, handshake)| handshake.due <= now);
         for name in due.map(|(name, _)| Arc::clone(name)).collect::<Vec<_>>() {
             self.step(plane, lines, &name, |dtls| dtls.handle_timeout(now));

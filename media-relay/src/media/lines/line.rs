@@ -27,6 +27,9 @@ use crate::{
     media::slot::Slot,
 };
 
+/// The first byte of a record that holds an alert (RFC 5246 section 6.2.1).
+const DTLS_ALERT: u8 = 21;
+
 pub(in crate::media) struct Line {
     pub(super) name: Arc<str>,
     /// The node that is told when it connects and when it closes.
@@ -193,8 +196,9 @@ impl Line {
         now < self.opened.plus(HANDSHAKE_WITHIN)
     }
 
-    pub(super) fn admits_handshake_packet(&self, now: MonotonicTime) -> bool {
-        self.may_shake_hands(now)
+    /// After the time for the handshake, only an alert is of use: it may say that the browser has closed the line.
+    pub(super) fn admits_handshake_packet(&self, now: MonotonicTime, packet: &[u8]) -> bool {
+        (self.may_shake_hands(now) || packet.first() == Some(&DTLS_ALERT))
             && self.state.lock().handshake_packets.admit(now) == Admission::Admitted
     }
 

@@ -386,7 +386,7 @@ impl Lines {
         path: &Path,
         packet: &[u8],
     ) -> Result<(), DropReason> {
-        if !line.admits_handshake_packet(now) {
+        if !line.admits_handshake_packet(now, packet) {
             return Err(DropReason::Rate);
         }
         let packet =
