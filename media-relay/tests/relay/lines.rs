@@ -11,17 +11,10 @@ use tokio::{
 use tonic::{Code, Status};
 
 use crate::support::{
+    browser::offer,
     phone::Phone,
     relays::{Lab, Node, music},
 };
-
-fn offer() -> String {
-    let fingerprint = ["A7"; 32].join(":");
-    format!(
-        "v=0\r\no=- 1 2 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\nm=audio 9 UDP/TLS/RTP/SAVPF 0\r\n\
-         a=fingerprint:sha-256 {fingerprint}\r\na=setup:actpass\r\na=mid:0\r\na=rtcp-mux\r\n"
-    )
-}
 
 async fn open(node: &mut Node, line: &str, offer: String) -> Result<String, Status> {
     let request =

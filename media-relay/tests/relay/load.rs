@@ -1,5 +1,7 @@
 //! Many calls at once.
 
+mod lines;
+
 use std::{
     net::{SocketAddr, UdpSocket},
     sync::{

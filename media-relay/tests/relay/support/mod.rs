@@ -1,5 +1,6 @@
 //! What every live test needs: certificates, relays, callers, phones.
 
+pub(crate) mod browser;
 pub(crate) mod certificates;
 pub(crate) mod libsrtp;
 pub(crate) mod lossy;

@@ -254,7 +254,11 @@ pub(crate) fn write_config(lab: &Lab, settings: &Settings) -> PathBuf {
 }
 
 pub(crate) fn command(config: &PathBuf) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_tandem-relay"));
+    // Targets are judged on a production build, whose folder this variable names.
+    let other =
+        std::env::var_os("TANDEM_PROGRAMS").map(|at| PathBuf::from(at).join("tandem-relay"));
+    let mut command =
+        Command::new(other.unwrap_or_else(|| env!("CARGO_BIN_EXE_tandem-relay").into()));
     command.arg("--config").arg(config).stdin(Stdio::null()).stdout(Stdio::null());
     command.stderr(Stdio::null());
     command
