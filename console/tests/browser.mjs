@@ -41,7 +41,7 @@ export const PAGES = [
   ...["users", "tokens", "sign-on", "audit"].map((tab) => `access?tab=${tab}`),
 ];
 
-export const browser = await chromium.launch({
+export const CHROMIUM = {
   executablePath: "/usr/bin/chromium", // The microphone is one that beeps, and is allowed without a question.
   args: [
     "--no-proxy-server",
@@ -50,7 +50,9 @@ export const browser = await chromium.launch({
     // A public site may not load the widget from this machine's own addresses.
     "--ip-address-space-overrides=127.0.0.0/8=public",
   ],
-});
+};
+
+export const browser = await chromium.launch(CHROMIUM);
 
 export class Person {
   /** What the browser has logged as errors. */
@@ -70,8 +72,8 @@ export class Person {
     Person.last = this;
   }
 
-  static async signIn(name, { password = PASSWORD, ...options } = {}) {
-    const context = await browser.newContext({
+  static async signIn(name, { password = PASSWORD, browser: program = browser, ...options } = {}) {
+    const context = await program.newContext({
       ignoreHTTPSErrors: true,
       viewport: { width: 1366, height: 768 },
       locale: "en-GB",

@@ -2,20 +2,9 @@
 
 import assert from "node:assert/strict";
 import { browser, CONSOLE, Person, run, until } from "./browser.mjs";
-import { giveVoice, hears } from "./voices.mjs";
+import { beginShift, giveVoice, hasLines, hears, relaysOf } from "./voices.mjs";
 
 const [nodes, relays] = ["NODE_PIDS", "RELAY_PIDS"].map((name) => process.env[name].split(" ").map(Number));
-
-const relaysOf = async (person) => (await person.page.locator(".phone").getAttribute("data-relays")).split(" ");
-
-async function beginShift(name, options) {
-  const agent = await Person.signIn(name, options);
-  await giveVoice(agent.page.context(), name);
-  await agent.page.reload();
-  await agent.press("Start shift");
-  await until(`${name} has a line and a spare`, async () => (await relaysOf(agent)).length === 2);
-  return agent;
-}
 
 async function visit(site) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: "en-GB" });
@@ -55,7 +44,7 @@ await run(async () => {
   await amy.page.reload();
   await talks(amy, "amy");
 
-  await until("amy has her spare line", async () => (await relaysOf(amy)).length === 2);
+  await hasLines(amy);
   const [used, spare] = await relaysOf(amy);
   process.kill(relays[["lon-1", "fra-1", "mil-1"].indexOf(used)], "SIGKILL");
   await until("amy's call is on her spare line", async () => (await relaysOf(amy))[0] === spare);

@@ -1,9 +1,9 @@
 // Gives each person a tone as their voice, and tells whose tones they hear.
 
-import { until } from "./browser.mjs";
+import { Person, until } from "./browser.mjs";
 
 /** No tone is a multiple of another, or one of a phone's keys. */
-const TONES_HZ = { amy: 1_050, bob: 1_850, visitor: 2_450 };
+export const TONES_HZ = { amy: 1_050, bob: 1_850, caller: 2_250, visitor: 2_450, outsider: 2_750, colleague: 2_950 };
 
 /** Runs in each page. The browser is still asked for its microphone, and the tone takes that one's place. */
 function equip({ ownHz, tonesHz }) {
@@ -37,10 +37,40 @@ function equip({ ownHz, tonesHz }) {
   const carries = (hz, [speaker, ear]) => {
     const levelsDb = new Float32Array(ear.frequencyBinCount);
     ear.getFloatFrequencyData(levelsDb);
-    const isOn = speaker.srcObject && !speaker.paused && speaker.volume > 0;
+    const isOn = speaker.srcObject && !speaker.paused && speaker.volume > 0 && !speaker.muted;
     return isOn && levelsDb[Math.round((hz * ear.fftSize) / audio().sampleRate)] > -40;
   };
   globalThis.heard = () => Object.keys(tonesHz).filter((name) => [...ears].some((one) => carries(tonesHz[name], one)));
+  globalThis.whenHeard = async (name) => {
+    for (const endMs = Date.now() + 90_000; Date.now() < endMs; await new Promise((resume) => setTimeout(resume, 5)))
+      if (heard().includes(name)) return Date.now();
+    throw new Error(`waited in vain for the voice of ${name}`);
+  };
+
+  const connections = [];
+  globalThis.RTCPeerConnection = class extends RTCPeerConnection {
+    constructor(settings) {
+      super(settings);
+      connections.push(this);
+    }
+  };
+  /** What the browser itself knows of each connected line. */
+  globalThis.lines = () => {
+    const describe = async (connection) => {
+      const stats = await connection.getStats();
+      const find = (holds) => [...stats.values()].find(holds);
+      // Firefox marks the pair in use, and Chromium names it.
+      const named = find(({ type }) => type === "transport")?.selectedCandidatePairId;
+      const own = stats.get(find(({ id, selected }) => selected || id === named).localCandidateId);
+      return {
+        number: connections.indexOf(connection),
+        way: `${own.candidateType} ${own.protocol}`,
+        lost: find(({ type }) => type === "inbound-rtp")?.packetsLost,
+        isSpeaking: !!connection.getSenders()[0].track,
+      };
+    };
+    return Promise.all(connections.filter(({ connectionState }) => connectionState === "connected").map(describe));
+  };
 }
 
 export const giveVoice = (context, name) => context.addInitScript(equip, { ownHz: TONES_HZ[name], tonesHz: TONES_HZ });
@@ -48,4 +78,19 @@ export const giveVoice = (context, name) => context.addInitScript(equip, { ownHz
 /** Waits until a page or a frame plays the voices of these people, and no other. */
 export function hears(page, ...names) {
   return until(`${page.url()} hears [${names}]`, async () => `${await page.evaluate("heard()")}` === `${names}`);
+}
+
+export const relaysOf = async ({ page }) => (await page.locator(".phone").getAttribute("data-relays")).split(" ");
+
+export const hasLines = (agent) =>
+  until(`${agent.name} has a line and a spare`, async () => (await relaysOf(agent)).length === 2);
+
+/** An agent signs in, and their browser becomes their phone. */
+export async function beginShift(name, options) {
+  const agent = Object.assign(await Person.signIn(name, options), { name });
+  await giveVoice(agent.page.context(), name);
+  await agent.page.reload();
+  await agent.press("Start shift");
+  await hasLines(agent);
+  return agent;
 }
