@@ -201,6 +201,24 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "firefox-esr",
+        present: || program("firefox-esr"),
+        why: "is the second browser in the tests of the browser phone",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: "pulseaudio",
+        present: || program("pulseaudio"),
+        why: "gives Firefox a speaker in those tests, without which it makes no sound",
+        wanted: &[For::Tests],
+    },
+    Package {
+        name: COTURN,
+        present: || program("turnserver"),
+        why: "is the TURN server in those tests; its own service is not needed and stays off",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "valgrind",
         present: || program("vgdb"),
         why: "counts the instructions of a node",
@@ -215,6 +233,7 @@ const PACKAGES: &[Package] = &[
 ];
 
 const NEXTEST_VERSION: &str = "0.9.143";
+const COTURN: &str = "coturn";
 const ETCD: &str = "etcd-server";
 const KAMAILIO: &str = "kamailio";
 const PROMETHEUS: &str = "prometheus";
@@ -274,7 +293,7 @@ pub(crate) fn install(consent: Consent, wanted: For) -> Result<(), Failure> {
     if names.contains(&ETCD) {
         quiet_service("etcd")?;
     }
-    for service in [KAMAILIO, PROMETHEUS, RTPENGINE] {
+    for service in [COTURN, KAMAILIO, PROMETHEUS, RTPENGINE] {
         if names.contains(&service) {
             quiet_service(service)?;
         }

@@ -23,8 +23,9 @@ const REAL_TIME: &str = "(package(tandem-media-relay) | package(tandem-common) |
     | package(tandem-node) & test(/^(cluster|edge|telemetry|incoming|relay|ticks|backups)::/) \
     | binary_id(tandem-raft-store::store) & test(/^(cluster|crash|bounds)::/) \
     | binary_id(tandem-lab) | package(tandem-drill) & test(/^record::/))";
-/// The tests that drive the laboratory and the test phone from outside.
-const TOOLS: &str = "(binary_id(tandem-lab::lab) | binary_id(tandem-phone::phone))";
+/// The tests that drive the laboratory and the test phone from outside, and those that load a relay with lines.
+const TOOLS: &str = "(binary_id(tandem-lab::lab) | binary_id(tandem-phone::phone) \
+    | binary_id(tandem-media-relay::relay) & test(/^load::lines::/))";
 /// The live tests that start the program `tandem-next`.
 const NEXT: &str = "(test(/^upgrade::/) | test(=quorum::a_node_that_serves_no_calls_is_given_up) \
     | test(=monitoring::faults::bugs_are_seen) | test(=partitions::nat::the_node_is_upgraded))";
@@ -36,6 +37,7 @@ const WITH_TARGETS: &str = "(test(/^(scenarios|losses|maintenance|keys|sipp|call
     | test(/^(partitions::(cuts|alone)|telemetry::(around|traces))::/) \
     | test(=takes_calls::nodes_take_calls_on_a_busy_machine) \
     | test(=console::the_console_outlives_its_node) \
+    | test(=console::browsers::a_call_outlives_floods_and_losses) \
     | test(=documents::files_are_planned_applied_and_taken_back) \
     | test(=events::feeds_are_equal_across_the_loss_of_the_leader))";
 /// The searches through random and damaged input that take the most processor time.
@@ -57,6 +59,7 @@ pub(super) fn format(job: &mut Job<'_>) -> Done {
 pub(super) fn console(_: &mut Job<'_>) -> Done {
     outside::in_console("tsc", &[])
         .and(outside::in_console("biome", &["ci", "--error-on-warnings"]))
+        .and(run::check(Command::new("node").arg(root().join("console/tests/fake-lines.mjs"))))
 }
 
 fn clippy(job: &Job<'_>, selection: &[&str]) -> Done {
@@ -118,7 +121,7 @@ pub(super) fn unit(job: &mut Job<'_>) -> Done {
 }
 
 pub(super) fn timed(job: &mut Job<'_>) -> Done {
-    run_unit(job, REAL_TIME)
+    run_unit(job, &format!("{REAL_TIME} & not {TOOLS}"))
 }
 
 pub(super) fn tools(job: &mut Job<'_>) -> Done {
@@ -247,10 +250,14 @@ pub(super) fn full_scenarios(job: &mut Job<'_>) -> Done {
 }
 
 pub(super) fn live_with_targets(job: &mut Job<'_>) -> Done {
-    let mut command = judging_times(job, nextest::command(job, &live_tests(job)?)?)?;
+    let selection = ["--workspace", "--test", "live", "--test", "relay"];
+    let programs = nextest::build(job, &selection, "targets")?;
+    let mut command = judging_times(job, nextest::command(job, &programs)?)?;
     // The tests print each figure beside its target.
     command.arg("--no-capture").args(&job.run.names);
-    nextest::run(job, &mut command, &root(), &format!("{WITH_TARGETS} & not ({NEXT} | {PREVIOUS})"))
+    let filter =
+        format!("{LIVE} & {WITH_TARGETS} & not ({NEXT} | {PREVIOUS}) | test(/^load::lines::/)");
+    nextest::run(job, &mut command, &root(), &filter)
 }
 
 /// The previous and the next release exist only as debug builds, so today's is one too.
