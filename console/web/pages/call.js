@@ -4,7 +4,7 @@ import { Phone } from "../phone/phone.js";
 import { ofTab } from "../phone/storage.js";
 import { TEXTS } from "../texts/widget.js";
 
-/** @import { Calls } from "../../api" */
+/** @import { Calls, LinesState } from "../../api" */
 /** @import { Port, Shown } from "../phone/phone.js" */
 
 const ASK_EVERY_MS = 1_000;
@@ -98,6 +98,8 @@ const reasonOf = (error) => t.refusals[/** @type {{ code?: string }} */ (error).
 
 function start() {
   let step = /** @type {"connecting" | "placing" | "talking"} */ (kept.call ? "placing" : "connecting");
+  /** @type {LinesState | undefined} */
+  let known;
   const own = new Phone(port, KEY, (shown) => {
     if (phone !== own) return;
     if (shown.talking) step = "talking";
@@ -118,7 +120,10 @@ function start() {
     for (let tries = 1; phone === own; tries++) {
       try {
         const id = await own.begin({ kind: "widget", party: "" }, placeCall);
-        return phone === own ? keep({ call: id }) : await port.tell("HangUp", id, []);
+        if (phone !== own) return await port.tell("HangUp", id, []);
+        keep({ call: id });
+        // The last state is from before the call. It would end the call if the next one were slow to come.
+        return known && own.shown.talking && own.update({ ...known, calls: [own.shown.talking] });
       } catch (error) {
         const mayRepeat = /** @type {{ code?: string }} */ (error).code === "unavailable" && tries < origins.length;
         if (phone === own && !mayRepeat) finish(reasonOf(error));
@@ -134,6 +139,7 @@ function start() {
         failures = 0;
         // A node that lags may not have the call yet, and an answer from before the call says nothing about it.
         if (phone !== own || call !== kept.call || (state.calls.length === 0 && own.isSpokenTo)) continue;
+        known = state;
         own.update(state);
         if (call && !own.shown.talking) end(t.ended);
       } catch (error) {

@@ -29,7 +29,7 @@ enum Command {
     Put {
         /// The number that visitors call. It must exist.
         number: String,
-        /// A site that may show the widget, as https://www.example.net. Repeat it for more.
+        /// A site that may show the widget, as https://www.example.net. It must use HTTPS. Repeat it for more.
         #[arg(long, required = true)]
         origin: Vec<String>,
         /// How many of its calls one node has at once. Without it, 20.

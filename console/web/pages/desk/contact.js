@@ -60,6 +60,7 @@ function callActions({ id, state, direction, conversation, on_hold_ms, agent: le
     return html`
       ${conversation.state !== "transferring" && complete}
       ${isTalking && action(guests > 0 ? t.desk.joinAll : t.desk.join, () => change("Conversations.Join", which))}
+      ${isJoined && action(t.desk.hold, () => change("Conversations.Hold", which))}
       ${isJoined && guests < GUESTS_MAX && button(t.desk.addParty, () => callAnother(id, agent, "addParty"))}
       ${!(isJoined && guests > 0) && resume(t.desk.backToCaller, "")}`;
   }

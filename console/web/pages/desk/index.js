@@ -160,9 +160,11 @@ function Desk({ agent }) {
 
   const outcome = (/** @type {[string, DeskContact]} */ [id, shown]) => {
     const putAway = !isLive(id) && button(t.desk.later, () => redraw({ was: open.delete(id) }), "small");
+    // The earlier contacts of the caller before would be taken for the new one's.
+    const isSuperseded = !isLive(id) && desk.contacts.length > 0;
     const saved = () => redraw({ now: touched.set(id, "saved") });
     return html`<div key=${id} class="stack" onInput=${() => touched.set(id, "typed")}>
-      <${Notes} shown=${shown} agent=${agent} isLive=${isLive(id)} actions=${putAway} saved=${saved} />
+      <${Notes} shown=${shown} agent=${agent} isLive=${isLive(id)} isSuperseded=${isSuperseded} actions=${putAway} saved=${saved} />
     </div>`;
   };
   const isInCall =

@@ -18,12 +18,19 @@ import { OutcomeForm } from "../contacts/outcome.js";
 const entry = ({ id, began_utc_ms, queues, agents, talked_ms, end_reason, outcome, note }) => html`
   <li key=${id}>
     <p class="row"><span class="grow strong">${dateAndTime(began_utc_ms)}</span>${outcome && badge(outcome)}</p>
-    <p class="muted">${[queueName(queues.at(-1) ?? ""), ...agents.map(agentName), talked_ms > 0 ? duration(talked_ms) : word(end_reason)].filter(Boolean).join(" · ")}</p>
+    <p class="muted">${[queueName(queues.at(-1) ?? ""), ...new Set(agents.map(agentName)), talked_ms > 0 ? duration(talked_ms) : word(end_reason)].filter(Boolean).join(" · ")}</p>
     ${note && html`<p class="note">${note}</p>`}
   </li>`;
 
-/** @param {{ shown: DeskContact, agent: string, isLive: boolean, actions: View, saved: () => void }} props */
-export function Notes({ shown: { contact, outcomes, outcome, has_note }, agent, isLive, actions, saved }) {
+/** @param {{ shown: DeskContact, agent: string, isLive: boolean, isSuperseded: boolean, actions: View, saved: () => void }} props */
+export function Notes({
+  shown: { contact, outcomes, outcome, has_note },
+  agent,
+  isLive,
+  isSuperseded,
+  actions,
+  saved,
+}) {
   const id = contact?.id ?? "";
   const [saves, setSaves] = useState(0);
   const mayRead = isLive && seesNumbers() && may("Desk.CallerHistory") && contact?.direction !== "internal";
@@ -47,5 +54,5 @@ export function Notes({ shown: { contact, outcomes, outcome, has_note }, agent, 
       { title: t.desk.outcomeOf(contact?.caller || word(contact?.channel ?? "")), actions },
       html`<${OutcomeForm} id=${id} agent=${agent} codes=${outcomes} code=${outcome} note=${note} saved=${save} />`,
     )}
-    ${(earlier.length > 0 || isUnsure) && card({ title: t.desk.earlier, about: isUnsure ? t.desk.earlierUnsure : "" }, html`<ul class="list earlier">${earlier.map(entry)}</ul>`)}`;
+    ${!isSuperseded && (earlier.length > 0 || isUnsure) && card({ title: t.desk.earlier, about: isUnsure ? t.desk.earlierUnsure : "" }, html`<ul class="list earlier">${earlier.map(entry)}</ul>`)}`;
 }

@@ -2,12 +2,13 @@
 //
 // It chooses its node by itself. The console leaves a node without a majority, and an emergency call needs just that one.
 
-import { currentNode, failureOf, origins, pause, post } from "../../lib/api.js";
+import { currentNode, Failure, failureOf, origins, pause, post } from "../../lib/api.js";
 import { running } from "../../lib/own-phone.js";
 import { session } from "../../lib/session.js";
 import { Store } from "../../lib/store.js";
 import { link, messages } from "../../lib/stream.js";
 import { Phone } from "../../phone/phone.js";
+import { t } from "../../texts.js";
 
 /** @import { Calls } from "../../../api" */
 /** @import { Whose } from "../../lib/own-phone.js" */
@@ -160,6 +161,8 @@ export class AgentsPhone {
    */
   async #callForHelp(phone, number) {
     const untilMs = performance.now() + LINE_WITHIN_MS;
+    /** Each try at one of these is a failed emergency call in the record. */
+    const refusing = new Set();
     for (let tries = 0; ; tries++) {
       const all = [...new Set([this.#origin, ...origins()])];
       const origin = all[tries % all.length] ?? this.#origin;
@@ -171,8 +174,10 @@ export class AgentsPhone {
         return isMade;
       } catch (error) {
         const failure = failureOf(error);
-        const hasTriedAll = tries + 1 >= all.length && performance.now() > untilMs;
-        if (hasTriedAll || !(failure.isOfNode || failure.code === "aborted")) throw failure;
+        if (!failure.isOfNode && failure.code !== "aborted") throw failure;
+        if (failure.isOfNode) refusing.add(origin);
+        const hasTriedAll = refusing.size >= all.length || (tries + 1 >= all.length && performance.now() > untilMs);
+        if (hasTriedAll) throw new Failure("failed_precondition", t.phone.notPlaced);
         if (failure.code === "aborted") phone.claim();
         await pause(PAUSE_MS);
       }

@@ -2,7 +2,7 @@
 
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { button, openDialog } from "../../lib/controls.js";
+import { button, closeDialog, openDialog } from "../../lib/controls.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { setBrowserPhone, takeExpectedCall } from "../../lib/own-phone.js";
 import { ownAgent } from "../../lib/session.js";
@@ -75,6 +75,8 @@ function useAnswering(phone, ringing) {
       return () => [clearInterval(timer), setManual(false)];
     }
     setManual(true);
+    // A dialog would cover the button Answer. One with a form may have something typed, and Alt+A works there.
+    if (!document.querySelector("dialog[open] form")) closeDialog();
     // It names no caller, because others may see the screen. The desk's own has the same tag.
     const mayNotify = !document.hasFocus() && globalThis.Notification?.permission === "granted";
     if (!mayNotify) return () => setManual(false);

@@ -24,7 +24,8 @@ export const phone = {
   keysHint:
     "Klicken oder tippen Sie die Tasten. Die Gegenseite hört sie, aber * beginnt einen Befehl, und ** sendet einen Stern.",
   goesOn:
-    "Ihr Gespräch läuft weiter, und Ihr Mikrofon ist offen. Melden Sie sich wieder an, um es zu halten oder zu beenden.",
+    "Ihr Gespräch läuft weiter, und Ihr Mikrofon ist offen. Melden Sie sich wieder an, um es zu halten oder zu beenden. Wenn Sie es verlassen, kehrt der Anrufer in die Warteschlange zurück.",
+  notPlaced: "Der Anruf kam nicht zustande. Benutzen Sie im Notfall sofort ein anderes Telefon.",
   leave: "Gespräch verlassen",
   useHere: "Hier verwenden",
   hear: "Ton einschalten",

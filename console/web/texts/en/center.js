@@ -356,7 +356,7 @@ export const reports = {
 export const calling = {
   abandoned: "Abandoned calls",
   call: "Call",
-  noneRinging: "No call rings that you could pick up. This list follows by itself.",
+  noneRinging: "No call rings that you could pick up. New ones appear here by themselves.",
   pickUp: "Pick up",
   ringing: "Ringing at colleagues",
   /** @type {Text} */ cancelPromise: (number) => `Cancel the callback to ${number}`,

@@ -21,7 +21,9 @@ export const phone = {
   dial: "Dial",
   headset: "Headset",
   keysHint: "Click or type the keys. The other end hears them, but * begins a command, and ** sends one star.",
-  goesOn: "Your call goes on, and your microphone is open. Sign in again to hold or end it.",
+  goesOn:
+    "Your call goes on, and your microphone is open. Sign in again to hold or end it. If you leave it, the caller returns to the queue.",
+  notPlaced: "The call could not be placed. In an emergency, use another phone at once.",
   leave: "Leave the call",
   useHere: "Use it here",
   hear: "Switch sound on",

@@ -163,17 +163,18 @@ fn agents_call(view: View<'_>, leg: &Leg) -> Option<api::LineCall> {
         state.extra(Kind::Queue, row.tenant, &row.name, &queue::AUTO_ANSWER)
             == Some(&Value::Flag(true))
     };
+    // After a transfer, the invitation still names the colleague.
+    let party = match contact {
+        Some(contact) if kind == "queue" => Some(&contact.caller),
+        _ => leg.invitation.as_ref().map(|invitation| &invitation.caller),
+    };
     // A lent agent does not learn the queues of the tenant for whom they work.
     let own_queue =
         queue.filter(|row| row.tenant == view.tenant && view.sees_queue(row.name.as_str()));
     Some(api::LineCall {
         kind: kind.to_owned(),
         contact: view.own_contact_id(leg.contact).map(|id| id.to_string()).unwrap_or_default(),
-        party: leg
-            .invitation
-            .as_ref()
-            .map(|invitation| invitation.caller.to_string())
-            .unwrap_or_default(),
+        party: party.map(ToString::to_string).unwrap_or_default(),
         queue: own_queue.map(|row| row.name.to_string()).unwrap_or_default(),
         auto_answer: kind == "queue" && queue.is_some_and(is_automatic),
         ..call(view.machine, leg)?
