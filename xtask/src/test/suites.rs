@@ -100,7 +100,7 @@ impl Step {
 
 const FORMAT: Step = step("format", 20, steps::format, "the format of all code");
 const CONSOLE: Step =
-    step("console", 20, steps::console, "the types, format and lints of the console");
+    step("console", 20, steps::console, "the console's types, format and lints, and its phone");
 const BUILD: Step = step("build", 180, steps::build, "the programs and the live tests");
 
 pub(crate) const CHECK: Suite = Suite {
@@ -162,9 +162,9 @@ pub(crate) const LONG: Suite = Suite {
             },
             step(
                 "tools",
-                240,
+                470,
                 steps::tools,
-                "the tests of laboratory and test phone that use real time",
+                "the laboratory, the test phone, and a relay under a load of lines",
             )
             .first_after(&["chaos/lab/", "drill/phone/"]),
             step(
