@@ -166,3 +166,5 @@ pub const PICKUP_SINCE: u16 = 26;
 pub const BRIEFING_SINCE: u16 = 26;
 /// A tenant's site vouches for the caller of its widget.
 pub const CLAIMS_SINCE: u16 = 26;
+/// A merge pauses an agent who is a colleague's caller at the site, also when the majority's state of that agent counts.
+pub const MERGED_CALLERS_SINCE: u16 = 26;

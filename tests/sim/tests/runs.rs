@@ -14,6 +14,7 @@ const KEPT: &[(&str, &str)] = &[
     ("answered-while-cancelled", include_str!("../plans/answered-while-cancelled.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
+    ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),
     ("adopted-twice", include_str!("../plans/adopted-twice.json")),
     ("leg-outlives-its-call", include_str!("../plans/leg-outlives-its-call.json")),
     ("lease-under-a-new-leader", include_str!("../plans/lease-under-a-new-leader.json")),

@@ -9,7 +9,9 @@ use tandem_routing::{
     },
     name::Name,
     table::Row,
-    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE},
+    versions::{
+        MERGED_CALLERS_SINCE, MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE,
+    },
 };
 
 use super::{
@@ -462,6 +464,8 @@ impl Machine {
         }
         self.put_contest(account);
         self.take_rows_of_call(rows)?;
+        self.pause_merged_caller(id, events);
+
         self.remove_surplus_parts(id);
         if let Some(recording) = recording
             && !theirs.has_ended_recording()
@@ -486,6 +490,16 @@ impl Machine {
         }
         self.overrule_other_contacts(&theirs, events);
         Ok(())
+    }
+
+    /// An agent who is the caller of this contact may be ready here, and would be offered their own call.
+    fn pause_merged_caller(&mut self, id: ContactId, events: &mut Vec<Event>) {
+        let standing = self.callers_leg(id).filter(|leg| leg.stands());
+        if let Some(agent) = standing.and_then(|leg| self.agent_on(leg))
+            && self.header().machine_version >= MERGED_CALLERS_SINCE
+        {
+            self.queue.pause_as_caller(agent, events);
+        }
     }
 
     /// Ends what a flow has made of a caller here, under another id, while the site had them. Otherwise a caller who has hung
