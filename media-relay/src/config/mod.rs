@@ -189,19 +189,6 @@ impl RelayConfig {
             let remedy = "use the address that phones send to, of the same IP version";
             return invalid("public_media_address", problem, remedy);
         }
-        let address = self.public_media_address.unwrap_or(self.media_address);
-        for (key, port) in
-            [("line_udp_port", self.line_udp_port), ("line_tcp_port", self.line_tcp_port)]
-        {
-            if let Some(port) = port.filter(|port| !is_tried_by_browsers(address, *port)) {
-                let problem = format!("browsers do not connect to port {port} of {address}");
-                return invalid(
-                    key,
-                    problem,
-                    "use a port from 1024 on, or 443 with a public_media_address",
-                );
-            }
-        }
         if !(1..=SESSIONS_CONFIGURABLE_MAX).contains(&self.sessions_max) {
             let problem = format!("{} sessions", self.sessions_max);
             return invalid("sessions_max", problem, "use 1 to 30000");
@@ -333,22 +320,6 @@ mod defaults {
     }
 }
 
-/// Chromium and Safari skip a low port without a word, except those of the web at a public address. 0 asks for any port.
-fn is_tried_by_browsers(address: IpAddr, port: u16) -> bool {
-    let is_private = match address {
-        IpAddr::V4(address) => {
-            let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
-            address.is_private() || address.is_link_local() || is_shared
-        }
-        IpAddr::V6(address) => address.is_unique_local() || address.is_unicast_link_local(),
-    };
-    match port {
-        80 | 443 => !is_private && !address.is_loopback(),
-        1..1_024 => false,
-        _ => true,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -398,11 +369,9 @@ key = "node.key"
         let good = parse(GOOD).expect("good settings").relay;
         assert_eq!(good.check(), Ok(()));
         type Change = (&'static str, fn(&mut RelayConfig));
-        let changes: [Change; 18] = [
+        let changes: [Change; 16] = [
             ("public_media_address", |c| c.public_media_address = Some([0, 0, 0, 0].into())),
             ("public_media_address", |c| c.public_media_address = "2001:db8::1".parse().ok()),
-            ("line_tcp_port", |c| c.line_tcp_port = Some(443)),
-            ("line_udp_port", |c| c.line_udp_port = Some(53)),
             ("id", |c| c.id = "Milan".to_owned()),
             ("cluster", |c| c.cluster = String::new()),
             ("media_address", |c| c.media_address = [0, 0, 0, 0].into()),

@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -74,6 +74,7 @@ impl LineThreads {
         let public = |local: io::Result<SocketAddr>| {
             local.map(|local| SocketAddr::new(plane.public_address, local.port()))
         };
+        warn_of_skipped_ports(plane.public_address, config);
         let handshakes = Handshakes::new()?;
         let (sender, packets) = sync_channel(HANDSHAKE_PACKETS_WAITING_MAX);
         let lines = Lines {
@@ -150,6 +151,36 @@ impl LineThreads {
     }
 }
 
+/// Such a port does not keep the relay from starting, because SIP phones do not need it.
+fn warn_of_skipped_ports(address: IpAddr, config: &RelayConfig) {
+    for (key, port) in
+        [("line_udp_port", config.line_udp_port), ("line_tcp_port", config.line_tcp_port)]
+    {
+        if let Some(port) = port.filter(|port| !is_tried_by_browsers(address, *port)) {
+            tracing::warn!(
+                "most browsers do not connect to port {port} of {address}; set [relay] {key} to a port from 1024 on, or to \
+                 443 with a public_media_address"
+            );
+        }
+    }
+}
+
+/// Chromium and Safari skip a low port without a word, except those of the web at a public address. 0 asks for any port.
+fn is_tried_by_browsers(address: IpAddr, port: u16) -> bool {
+    let is_private = match address {
+        IpAddr::V4(address) => {
+            let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
+            address.is_private() || address.is_link_local() || is_shared
+        }
+        IpAddr::V6(address) => address.is_unique_local() || address.is_unicast_link_local(),
+    };
+    match port {
+        80 | 443 => !is_private && !address.is_loopback(),
+        1..1_024 => false,
+        _ => true,
+    }
+}
+
 /// Browsers get only the open files that the sessions of SIP do not need.
 fn connections_max(config: &RelayConfig) -> usize {
     let allowed = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
@@ -176,6 +207,28 @@ impl MediaPlane {
         LinePorts {
             udp: lines.and_then(|lines| lines.public_udp),
             tcp: lines.and_then(|lines| lines.public_tcp),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a low port counts as reachable only if it is one of the web, at a public address.
+    #[test]
+    fn ports_that_browsers_try() {
+        for (address, port, is_tried) in [
+            ("192.0.2.10", 443, true),
+            ("192.0.2.10", 53, false),
+            ("10.0.0.1", 443, false),
+            ("100.64.0.1", 80, false),
+            ("fd00::1", 443, false),
+            ("127.0.0.1", 443, false),
+            ("10.0.0.1", 1_024, true),
+        ] {
+            let found = is_tried_by_browsers(address.parse().expect("an address"), port);
+            assert_eq!(found, is_tried, "{address} {port}");
         }
     }
 }
