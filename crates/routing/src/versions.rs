@@ -168,3 +168,5 @@ pub const BRIEFING_SINCE: u16 = 26;
 pub const CLAIMS_SINCE: u16 = 26;
 /// A merge pauses an agent who is a colleague's caller at the site, also when the majority's state of that agent counts.
 pub const MERGED_CALLERS_SINCE: u16 = 26;
+/// An agent's figures stay with their former team when a corrected clock returns to an interval.
+pub const RETURNED_TEAMS_SINCE: u16 = 26;

@@ -12,7 +12,7 @@ use tandem_routing::{
     name::Name,
     table::Row,
     time::ClusterTime,
-    versions::BREAK_REASONS_SINCE,
+    versions::{BREAK_REASONS_SINCE, RETURNED_TEAMS_SINCE},
 };
 
 use crate::{
@@ -80,13 +80,25 @@ impl Machine {
         for (key @ (tenant, name), team) in &moved {
             let present = || self.queue.agent_named(*tenant, name).map(|row| row.id);
             if let Some(agent) = known.get(key).copied().or_else(present) {
-                let sums = self.not_yet_noted(agent, start, now);
-                self.note_for_team(
-                    Member::of(name, team.as_ref()),
-                    AgentInterval { start, agent, tenant: *tenant, ..sums },
-                );
+                let former = self.former_starts(start).map(|start| (start, start));
+                for (start, end) in former.chain([(start, now)]).collect::<Vec<_>>() {
+                    let sums = self.not_yet_noted(agent, start, end);
+                    self.note_for_team(
+                        Member::of(name, team.as_ref()),
+                        AgentInterval { start, agent, tenant: *tenant, ..sums },
+                    );
+                }
             }
         }
+    }
+
+    /// The other beginnings that the running interval may have had, and to which a corrected clock may return. They are
+    /// whole seconds.
+    fn former_starts(&self, running: ClusterTime) -> impl Iterator<Item = ClusterTime> {
+        let is_minded = self.header().machine_version >= RETURNED_TEAMS_SINCE;
+        let first = running.0.saturating_sub(INTERVAL_OFF_MS).next_multiple_of(1_000);
+        let seconds = (first..running.0 + INTERVAL_OFF_MS).step_by(1_000).map(ClusterTime);
+        seconds.filter(move |start| is_minded && *start != running)
     }
 
     /// A merge brings figures of the running interval, and their agent may have left that team meanwhile.
@@ -131,6 +143,12 @@ impl Machine {
             self.noted(agent, before).for_each(|row| sums.add(&row.sums));
             sums.subtract(&self.done_in(agent, before, start));
             // The clock may have returned to an interval that has its own notes still.
+            if self.header().machine_version >= RETURNED_TEAMS_SINCE {
+                // The notes of what was finished there stay in force.
+                sums.add(&self.done_in(agent, start, start));
+                sums.subtract(&self.not_yet_noted(agent, start, start));
+                self.team_intervals.remove(&(start, agent, String::new()));
+            }
             self.noted(agent, start)
                 .filter(|row| !row.member.is_empty())
                 .for_each(|row| sums.subtract(&row.sums));

@@ -7,7 +7,6 @@ use super::{
     AGENTS, Action, NODES, Plan, Step, browsers,
     conversations::{self, Means, Wish, number_of},
     generate::pick,
-    teams,
 };
 use crate::world::{World, agents::OUTSIDE_NUMBER, center::NUMBER, log::TENANT, net::Chance};
 
@@ -28,11 +27,6 @@ pub(super) fn add_to(plan: Plan) -> Plan {
     // The last release knows none of this.
     (plan.features.upgraded_after, plan.features.upgraded_from) = (None, None);
     plan.features.briefing = chance.per_mille(400);
-    // A known fault would hide all others: if a corrected clock returns to the very start that a quarter had before, a
-    // move in between takes the agent's earlier time to their new team. Seed 1,100,000,000,065 shows it without this line.
-    plan.steps.retain(|step| {
-        !matches!(step.action, Action::Team { deed: teams::Deed::Moves { .. }, .. })
-    });
     for step in std::mem::take(&mut plan.steps) {
         plan.steps.push(step);
         if chance.per_mille(200) {
