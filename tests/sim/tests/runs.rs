@@ -140,6 +140,8 @@ fn seeds_with_oversight() {
     let mut overseen = play(oversight::FIRST_SEED + first_seed(), SEEDS / 2).overseen;
     // The judge of outgoing calls writes to the same list, and a few of these runs have an internal call.
     overseen.remove("internal");
+    // So does the judge of conferences, which have seeds of their own.
+    overseen.remove("guest-taken-over");
     assert_eq!(
         Vec::from_iter(overseen),
         [
