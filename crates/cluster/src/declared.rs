@@ -23,7 +23,7 @@ pub(crate) enum Sent<R> {
     Whole,
     /// The same, but a row for which this is true no longer belongs to the call.
     Unless(fn(&R) -> bool),
-    /// `alone/live.rs` has rules of its own for them.
+    /// `alone/taken_call.rs` has rules of its own for them.
     Apart,
 }
 
@@ -31,7 +31,7 @@ pub(crate) enum Sent<R> {
 #[derive(PartialEq, Eq)]
 pub(crate) enum Yielded {
     Removed,
-    /// They go with the legs, which may still have to be hung up, or by the rules of `alone/live.rs`.
+    /// They go with the legs, which may still have to be hung up, or by the rules of `alone/taken_call.rs`.
     Left,
 }
 

@@ -20,6 +20,7 @@ mod standby;
 mod stint;
 mod stranded;
 mod succession;
+mod taken_call;
 
 use std::ops::Range;
 
