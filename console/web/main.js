@@ -84,6 +84,13 @@ const PAGES = {
     icon: "M3.5 13.5V9M8 13.5V3M12.5 13.5v-7",
     hasTeams: true,
   },
+  planning: {
+    title: t.planning.title,
+    load: async () => (await import("./pages/planning/index.js")).PlanningPage,
+    needs: "Planning.Forecast",
+    icon: "M2.5 3.5h11v10h-11zM2.5 6.5h11M5.5 2v3M10.5 2v3",
+    hasTeams: true,
+  },
   desk: {
     title: t.desk.title,
     load: async () => (await import("./pages/desk/index.js")).DeskPage,

@@ -45,6 +45,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     config.type_attribute(".tandem.api.v1", "#[derive(serde::Serialize)]");
     for bytes in [
         "ReadSheetRequest.file",
+        "ImportRequest.file",
         "GetPromptReply.audio",
         "PutPromptRequest.audio",
         "Voicemail.audio",

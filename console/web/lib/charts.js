@@ -46,7 +46,7 @@ export const bar = (value, top, tone = "") =>
  * A scale's top that four lines divide into round numbers.
  * @param {number} most
  */
-function roundTop(most) {
+export function roundTop(most) {
   const unit = 10 ** Math.floor(Math.log10(Math.max(1, most / 4)));
   return 4 * unit * ([1, 2, 3, 5, 10].find((step) => 4 * unit * step >= most) ?? 10);
 }

@@ -4,10 +4,21 @@ import * as administration from "./de/administration.js";
 import * as center from "./de/center.js";
 import * as operations from "./de/operations.js";
 import * as phone from "./de/phone.js";
+import * as planning from "./de/planning.js";
 import * as setUp from "./de/set-up.js";
 import * as shared from "./de/shared.js";
 import * as teams from "./de/teams.js";
 import * as words from "./de/words.js";
 
 /** @type {import("./en.js").Texts} */
-export const texts = { ...administration, ...center, ...operations, ...phone, ...setUp, ...shared, ...teams, ...words };
+export const texts = {
+  ...administration,
+  ...center,
+  ...operations,
+  ...phone,
+  ...planning,
+  ...setUp,
+  ...shared,
+  ...teams,
+  ...words,
+};

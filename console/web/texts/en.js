@@ -4,11 +4,22 @@ import * as administration from "./en/administration.js";
 import * as center from "./en/center.js";
 import * as operations from "./en/operations.js";
 import * as phone from "./en/phone.js";
+import * as planning from "./en/planning.js";
 import * as setUp from "./en/set-up.js";
 import * as shared from "./en/shared.js";
 import * as teams from "./en/teams.js";
 import * as words from "./en/words.js";
 
-export const texts = { ...administration, ...center, ...operations, ...phone, ...setUp, ...shared, ...teams, ...words };
+export const texts = {
+  ...administration,
+  ...center,
+  ...operations,
+  ...phone,
+  ...planning,
+  ...setUp,
+  ...shared,
+  ...teams,
+  ...words,
+};
 
 /** @typedef {typeof texts} Texts */

@@ -4,10 +4,21 @@ import * as administration from "./ru/administration.js";
 import * as center from "./ru/center.js";
 import * as operations from "./ru/operations.js";
 import * as phone from "./ru/phone.js";
+import * as planning from "./ru/planning.js";
 import * as setUp from "./ru/set-up.js";
 import * as shared from "./ru/shared.js";
 import * as teams from "./ru/teams.js";
 import * as words from "./ru/words.js";
 
 /** @type {import("./en.js").Texts} */
-export const texts = { ...administration, ...center, ...operations, ...phone, ...setUp, ...shared, ...teams, ...words };
+export const texts = {
+  ...administration,
+  ...center,
+  ...operations,
+  ...phone,
+  ...planning,
+  ...setUp,
+  ...shared,
+  ...teams,
+  ...words,
+};

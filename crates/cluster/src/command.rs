@@ -194,6 +194,8 @@ pub enum Command {
     PickUp { tenant: TenantId, agent: Name, from: Option<Name> },
     /// Admits a widget's caller, of whom the tenant's site has said more than a number.
     AdmitKnownCall(Box<KnownCall>),
+    /// Imports, marks, shift patterns and the settings of a tenant's planning.
+    Planning { tenant: TenantId, command: Box<crate::planning::PlanningCommand> },
 }
 
 impl Command {
@@ -464,6 +466,8 @@ pub enum Reply {
     },
     /// The id of a register's load.
     LoadBegun(crate::ids::Ordinal),
+    /// The number of a new mark or import.
+    Numbered(crate::ids::Ordinal),
 }
 
 #[cfg(test)]

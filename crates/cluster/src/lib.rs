@@ -29,6 +29,7 @@ pub mod loading;
 pub mod machine;
 pub mod node;
 pub mod outgoing;
+pub mod planning;
 pub mod prompt;
 pub mod recording;
 pub mod refounding;

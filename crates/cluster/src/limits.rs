@@ -436,3 +436,22 @@ pub const CLOCKS_APART_MS_MAX: u64 = 2_000;
 /// Time for one step of a merge, in milliseconds.
 /// At the limit: the site goes on alone, and tries again later.
 pub const MERGE_STEP_MS_MAX: u64 = 3_000;
+
+/// Imports of history and shifts of one tenant.
+/// At the limit: refused.
+pub const IMPORTS_PER_TENANT_MAX: usize = 5_000;
+/// Imports of history and shifts of all tenants.
+/// At the limit: refused.
+pub const IMPORTS_MAX: usize = 20_000;
+/// Marks of one tenant.
+/// At the limit: refused.
+pub const MARKS_PER_TENANT_MAX: usize = 2_000;
+/// Shift patterns of one tenant, each of their past forms counted.
+/// At the limit: refused.
+pub const PATTERNS_PER_TENANT_MAX: usize = 1_000;
+/// For how long imports and past forms of patterns are kept once later ones follow them, in milliseconds.
+/// At the limit: they are removed.
+pub const PLANNING_KEPT_MS: u64 = 400 * 86_400_000;
+/// Times in which a site or the cluster was down.
+/// At the limit: the oldest is forgotten.
+pub const DOWNTIMES_MAX: usize = 2_000;

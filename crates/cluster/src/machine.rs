@@ -68,6 +68,7 @@ use crate::{
         registers::{Register, RegisteredCaller},
         running::RunningEmergency,
     },
+    planning::{Mark, Pattern, PlanningSettings, downtime::Downtime, imports::Import},
     prompt::{Part, Prompt, Sound},
     recording::{
         RecordedDay, Recording, UnfitStore,
@@ -254,6 +255,11 @@ machine_tables! {
             former_cluster: FormerCluster { alone: Read, erasure: NoCaller, index: Plain, call: None },
             latest_qualities: LatestQuality { alone: Read, erasure: NoCaller, index: Plain, call: None },
             conferences: Conference { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Removed, Told) },
+            planning_settings: PlanningSettings { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            imports: Import { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            marks: Mark { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            patterns: Pattern { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            downtimes: Downtime { alone: Local, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -404,6 +410,7 @@ impl Machine {
     pub(crate) fn begin_entry(&mut self, time: ClusterTime) -> Begun {
         let under = self.header().machine_version;
         self.queue.go_by(under);
+        self.note_time_without_leader(time);
         self.queue.begin_entry(time);
         self.close_quarters();
         self.write_backlog();
@@ -416,6 +423,7 @@ impl Machine {
         // The entry that raises the version goes by the old rules.
         if began_under == self.header().machine_version {
             self.keep_former_clock(clock_said);
+            self.note_downtime(clock_said);
             self.close_quarters();
         }
         let changed = self.changed_legs();

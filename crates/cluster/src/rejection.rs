@@ -271,6 +271,12 @@ pub enum Rejection {
     SavedReportMustExist(Name),
     #[error("{holder} is limited to team {team}; change or remove that first")]
     TeamMustNotBeInGrant { team: Name, holder: String },
+    #[error("there is no mark or import {0}; `tandem forecast list` shows them")]
+    MarkOrImportMustExist(u64),
+    #[error("there is no pattern {0}; `tandem shift patterns` shows them")]
+    PatternMustExist(Name),
+    #[error("this import has been removed meanwhile; import the file again")]
+    ImportMustRun,
 }
 
 /// Refuses one more of something that has reached its limit.

@@ -12,9 +12,9 @@ use tandem_routing::{
         DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE,
         FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE,
         MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE,
-        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE,
-        STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE,
-        UNNOTICED_STINT_SINCE,
+        PLANNING_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE,
+        RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE,
+        TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -33,6 +33,7 @@ use crate::{
     drills::{DrillCommand, Kind, Step},
     history::HistoryCommand,
     outgoing::{OutgoingCommand, registers::RegisterCommand, running::RunningCommand},
+    planning::{PlanningCommand, imports::ImportCommand},
     prompt::{Languages, PromptCommand},
     recording::{
         RecordingCommand, Unfit,
@@ -212,6 +213,17 @@ impl Command {
                 | SavedReportCommand::Remove { .. }
                 | SavedReportCommand::NoteSending { .. }
                 | SavedReportCommand::SetMailServer(_) => TEAMS_SINCE,
+            },
+            Self::Planning { command, .. } => match **command {
+                PlanningCommand::Set { .. }
+                | PlanningCommand::Mark(_)
+                | PlanningCommand::Remove(_)
+                | PlanningCommand::PutPattern { .. }
+                | PlanningCommand::Import(
+                    ImportCommand::Begin(_)
+                    | ImportCommand::Append { .. }
+                    | ImportCommand::Finish { .. },
+                ) => PLANNING_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {

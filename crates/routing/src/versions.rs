@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 27 } else { 26 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 28 } else { 27 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -170,3 +170,5 @@ pub const CLAIMS_SINCE: u16 = 26;
 pub const MERGED_CALLERS_SINCE: u16 = 26;
 /// An agent's figures stay with their former team when a corrected clock returns to an interval.
 pub const RETURNED_TEAMS_SINCE: u16 = 26;
+/// Imported history, marks, shifts and a queue's targets for staffing. The log notes when a site was down.
+pub const PLANNING_SINCE: u16 = 27;

@@ -37,6 +37,7 @@ clients! {
     hosts_client::HostsClient,
     mail_client::MailClient,
     phones_client::PhonesClient,
+    planning_client::PlanningClient,
     prompts_client::PromptsClient,
     queues_client::QueuesClient,
     rebalance_client::RebalanceClient,

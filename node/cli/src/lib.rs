@@ -47,6 +47,7 @@ mod own_certificate;
 mod password_files;
 mod passwords;
 mod phone;
+mod planning;
 mod probe;
 mod prompt;
 mod queue;
@@ -175,6 +176,12 @@ enum Command {
     Top(top::Arguments),
     /// Move load between sites: preview a plan, carry it out in steps, or undo it.
     Rebalance(rebalance::Arguments),
+    /// Forecast the contacts of queues, import a former system's history, and mark special days.
+    Forecast(planning::forecast::Arguments),
+    /// Show how many agents the forecast needs, also if a site is lost.
+    Staffing(planning::staffing::Arguments),
+    /// Manage shifts and their patterns, and show how agents keep them.
+    Shift(planning::shift::Arguments),
     /// Rehearse failovers on the running center, and let its sites call each other.
     Drill(drill::Arguments),
     /// Run three sites with a busy center and the console on this machine, until Ctrl-C. It leaves nothing behind.
@@ -380,6 +387,9 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Logout(connection) => login::logout(&connection),
         Command::Whoami(connection) => login::whoami(&connection),
         Command::Audit(arguments) => audit::run(arguments),
+        Command::Forecast(arguments) => planning::forecast::run(arguments),
+        Command::Staffing(arguments) => planning::staffing::run(arguments),
+        Command::Shift(arguments) => planning::shift::run(arguments),
         Command::Trace(arguments) => trace::run(arguments),
         Command::Top(arguments) => top::run(&arguments),
         Command::Probe(arguments) => probe::run(&arguments),

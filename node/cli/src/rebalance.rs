@@ -392,8 +392,13 @@ fn forecast(reply: &api::PlanForecast) -> String {
             both(|prospect| format!("{:.0}", prospect.answered)),
         ]
     });
+    let change = match reply.expected_change {
+        0 => String::new(),
+        more @ 1.. => format!(", and {more} more by the forecast"),
+        fewer => format!(", but {} fewer by the forecast", fewer.unsigned_abs()),
+    };
     format!(
-        "the next {}, if contacts come as the {} of the last {} did:\n\n{}",
+        "the next {}, if contacts come as the {} of the last {} did{change}:\n\n{}",
         duration(reply.horizon_ms),
         reply.arrivals,
         duration(reply.arrived_within_ms),

@@ -5,3 +5,4 @@
 pub mod calendar;
 pub mod center_config;
 pub mod lines;
+pub mod planning;

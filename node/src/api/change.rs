@@ -69,14 +69,7 @@ impl Api {
         idempotency_key: String,
         within: Duration,
     ) -> Result<Result<Outcome, ProposeError>, Status> {
-        if idempotency_key.len() > IDEMPOTENCY_KEY_LEN_MAX {
-            return Err(Status::invalid_argument(format!(
-                "the idempotency key is longer than {IDEMPOTENCY_KEY_LEN_MAX} bytes"
-            )));
-        }
-        let core = self.core()?;
-        let key =
-            (!idempotency_key.is_empty()).then(|| self.caller.author.own_key(idempotency_key));
+        let (key, core) = (self.own_key(idempotency_key)?, self.core()?);
         let command = core.attribute(self.origin(&core), command);
         let result = core.decide(command, key, within, Then::Forget).await;
         if let Ok(Err(rejection)) = &result
@@ -85,6 +78,16 @@ impl Api {
             self.count_refusal(Refused::OtherTenant);
         }
         Ok(result)
+    }
+
+    /// A request's idempotency key as the log knows it; `None` for an empty one.
+    pub(super) fn own_key(&self, key: String) -> Result<Option<String>, Status> {
+        if key.len() > IDEMPOTENCY_KEY_LEN_MAX {
+            return Err(Status::invalid_argument(format!(
+                "the idempotency key is longer than {IDEMPOTENCY_KEY_LEN_MAX} bytes"
+            )));
+        }
+        Ok((!key.is_empty()).then(|| self.caller.author.own_key(key)))
     }
 
     /// Records that personal data is about to be handed out. Without the record, the call is refused.
@@ -193,6 +196,9 @@ fn code_of(rejection: &Rejection) -> Code {
         | Rejection::AlertRuleMustExist(_)
         | Rejection::SavedReportMustExist(_)
         | Rejection::LoadMustRun
+        | Rejection::MarkOrImportMustExist(_)
+        | Rejection::PatternMustExist(_)
+        | Rejection::ImportMustRun
         | Rejection::RegisterMustExist(_)
         | Rejection::NodeMustBeMember(_)
         | Rejection::Prompt(

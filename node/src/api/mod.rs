@@ -20,6 +20,7 @@ pub(crate) mod gate;
 mod lines;
 mod live;
 pub(crate) mod paging;
+mod planning;
 mod ranking;
 pub(crate) mod read;
 pub(crate) mod reason;
@@ -38,6 +39,7 @@ pub(crate) mod webhooks;
 
 pub use batch::BATCH_MAX;
 pub use center::callers::entry;
+pub use planning::IMPORT_BYTES_MAX;
 pub use report::reasons::add_reasons;
 pub use settings::documents::{DOCUMENTS_BYTES_MAX, DOCUMENTS_MAX, DOCUMENTS_MESSAGE_BYTES_MAX};
 pub use telephony::secrets::PASSWORD_LEN_MAX;

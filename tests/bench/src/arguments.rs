@@ -30,6 +30,7 @@ pub const CONSOLE: Parts = &[
     ("live", "200 open consoles beside 10,000 agents, 1,000 queues and 100 contacts a second"),
     ("alerts", "1,000 alert rules in the same center"),
     ("history", "the size of 400 days of figures, and the time and memory of reports"),
+    ("planning", "forecasts and lost sites for 1,000 queues, and what they cost a decision"),
 ];
 
 /// What metrics and traces cost.

@@ -32,6 +32,7 @@ mod oversize;
 mod pages;
 mod partitions;
 mod past_contacts;
+mod planning;
 mod prompts;
 mod quorum;
 mod readings;

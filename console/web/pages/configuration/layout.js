@@ -25,7 +25,8 @@ const LAYOUTS = {
     basic: "display_name name record answer_within_ms wrap_up_ms strategy",
     hours: "hours overflow length_max wait_max_ms",
     waiting: "greeting music announce announce_every_ms place_may_rise messages exit_keys callback offer_messages",
-    routing: "requirement weight step also urgency last_agent reserve_after_ms site_choice widen_after_ms balance",
+    routing:
+      "requirement weight step also urgency last_agent reserve_after_ms site_choice widen_after_ms balance service_level_percent patience_ms",
     desk: "ring_ms after_decline alert_info hold_max_ms wrap_up_max_ms outcomes record_url rating",
     recording:
       "record_percent record_notice record_decline_key record_required record_keep_days record_pause_max_ms record_forbidden record_private_hold",

@@ -108,6 +108,7 @@ export function comparison(sites, preview, forecast) {
     <p class="hint">
       ${preview && html`<span class="key soft">${t.rebalance.without}</span><span class="key accent">${t.rebalance.withPlan}</span>`}
       ${forecast.data && (arrivals === 0 ? t.rebalance.basisNone : t.rebalance.basis(Math.round(horizon_ms / 60_000), count(arrivals), Math.round(arrived_within_ms / 60_000)))}
+      ${Boolean(forecast.data?.expected_change) && t.rebalance.expectedChange(forecast.data?.expected_change ?? 0)}
     </p>
     ${forecast.isCurrent && forecast.failure && !preview?.failure && notice(forecast.failure.message, "warn")}
     ${changed.length > 0 && html`<details><summary>${t.rebalance.byQueue}</summary>${table({ label: t.rebalance.byQueue, columns: PLACES, rows: changed, id: (place) => `${place.queue} ${place.site}`, none: "" })}</details>`}`;

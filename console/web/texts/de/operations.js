@@ -78,6 +78,8 @@ export const rebalance = {
   apply: "Anwenden",
   basis: (minutes, arrivals, within) =>
     `Eine Prognose für ${minutes} min, wenn Kontakte so kommen wie die ${arrivals} der letzten ${within} min.`,
+  expectedChange: (change) =>
+    `Die Planung erwartet ${Math.abs(change)} ${change > 0 ? "mehr" : "weniger"}, und das ist berücksichtigt.`,
   basisNone: "Zuletzt kam kein Kontakt, daher fehlt der Prognose die Grundlage.",
   began: "Beginn",
   byQueue: "Nach Warteschlange",

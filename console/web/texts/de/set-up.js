@@ -280,6 +280,7 @@ export const settings = {
     flows: "Abläufe",
     greeting: "Begrüßung",
     hold_max_ms: "Längstes Halten",
+    service_level_percent: "Ziel des Servicelevels in %",
     hosts: "Server",
     "hours.next": "Wenn geöffnet",
     "hours.otherwise": "Wenn geschlossen",

@@ -78,6 +78,8 @@ export const rebalance = {
   /** @type {(minutes: number, arrivals: string, within: number) => string} */
   basis: (minutes, arrivals, within) =>
     `A forecast of ${some(minutes, "minute")}, if contacts come as the ${arrivals} of the last ${some(within, "minute")} did.`,
+  /** @type {Amount} */ expectedChange: (change) =>
+    `The forecast of Planning expects ${Math.abs(change)} ${change > 0 ? "more" : "fewer"}, and that is counted.`,
   basisNone: "No contact has come lately, so there is nothing to forecast from.",
   began: "Began",
   byQueue: "By queue",

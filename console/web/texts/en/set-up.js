@@ -226,6 +226,7 @@ export const settings = {
     do_not_call: "Do-not-call list",
     do_not_call_lists: "Further do-not-call lists",
     hold_max_ms: "Longest hold",
+    service_level_percent: "Service level target in %",
     hosts: "Servers",
     "hours.next": "While open",
     "hours.otherwise": "While closed",

@@ -78,6 +78,8 @@ export const rebalance = {
   apply: "Применить",
   basis: (minutes, arrivals, within) =>
     `Прогноз на ${minutes} мин при том же потоке, что за последние ${within} мин (обращений: ${arrivals}).`,
+  expectedChange: (change) =>
+    `Учтено, что планирование ожидает на ${Math.abs(change)} ${change > 0 ? "больше" : "меньше"}.`,
   basisNone: "В последнее время обращений не было, прогноз строить не из чего.",
   began: "Начало",
   byQueue: "По очередям",

@@ -279,6 +279,7 @@ export const settings = {
     flows: "Сценарии",
     greeting: "Приветствие",
     hold_max_ms: "Макс. удержание",
+    service_level_percent: "Целевой уровень обслуживания, %",
     hosts: "Серверы",
     "hours.next": "Когда открыто",
     "hours.otherwise": "Когда закрыто",

@@ -593,6 +593,7 @@ fn can_be_merged(command: &Command) -> bool {
         | Command::Attributed(_)
         | Command::Schedule(_)
         | Command::SavedReport(_)
+        | Command::Planning { .. }
         | Command::Drill(_)
         | Command::Reseal(_)
         | Command::Recording(_)

@@ -108,6 +108,7 @@ impl Machine {
             Command::Schedule(command) => self.schedule_command(command, events),
             Command::Alert(command) => self.alert_command(command),
             Command::SavedReport(command) => self.saved_report_command(command),
+            Command::Planning { tenant, command } => self.planning_command(*tenant, command),
             Command::Reseal(all) => self.reseal(all),
             Command::Recording(command) => self.recording_command(node, command),
             Command::Supervise { contact, supervisor, ask } => {

@@ -100,7 +100,7 @@ pub(super) fn texts<T: ToString>(values: impl IntoIterator<Item = T>) -> Value {
     Value::List(values.into_iter().map(text).collect())
 }
 
-fn named<'a>(
+pub(super) fn named<'a>(
     kind: &str,
     name: impl ToString,
     asked: impl IntoIterator<Item = (&'a str, Value)>,
@@ -353,6 +353,9 @@ impl Machine {
                 }
                 SavedReportCommand::NoteSending { .. } => return (TenantId::CLUSTER, Vec::new()),
             },
+            Command::Planning { tenant, command } => {
+                return (*tenant, self.planning_subject(*tenant, command).into_iter().collect());
+            }
             Command::Schedule(command) => (
                 TenantId::CLUSTER,
                 match &**command {

@@ -23,6 +23,7 @@ mod machine;
 mod node_states;
 mod outages;
 mod parties;
+mod planning;
 mod promises;
 mod prompts;
 mod refounding;

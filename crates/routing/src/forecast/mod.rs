@@ -2,16 +2,18 @@
 //!
 //! Callers arrive at random at the recent rate. Talk and patience are exponential, with each queue's means of the last
 //! hour. The random numbers follow from a seed, so two forecasts with one seed meet the same callers, and differ only by
-//! the change that one of them tries.
+//! the change that one of them tries. [`days`] plays whole days in the same way.
 
+pub mod days;
 mod proposal;
 mod run;
+mod stage;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
-use self::run::Run;
+pub use self::stage::{Habits, USUAL_RING};
 use crate::{
     command::{Command, Rejection},
     entity::{Channel, Contact},
@@ -119,7 +121,7 @@ impl State {
         let runs = (CONTACTS_PLAYED / of_a_run.max(1)).clamp(1, RUNS_MAX);
         let mut forecast = Forecast { horizon, runs, sites: BTreeMap::new() };
         for run in 0..runs {
-            Run::new(self.clone(), traffic, seed.wrapping_add(run), &mut forecast).play(change)?;
+            run::play(self, traffic, change, seed.wrapping_add(run), &mut forecast)?;
         }
         Ok(forecast)
     }

@@ -20,7 +20,7 @@ use crate::{
     strategy::Strategy,
     versions::{
         BRIEFING_SINCE, EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, LINES_SINCE, MESSAGES_SINCE,
-        NUMBER_PLANS_SINCE, OUTGOING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE,
+        NUMBER_PLANS_SINCE, OUTGOING_SINCE, PLANNING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE,
         RISING_PLACE_SINCE, TELEPHONY_SINCE,
     },
 };
@@ -82,6 +82,11 @@ settings! { QUEUE:
     /// The target of the service level: a contact that is answered within this time counts as answered in time.
     ANSWER_WITHIN_MS = Setting::new("answer_within_ms", Millis(1, DAY_MS))
         .default(20_000).option("answer-within");
+    /// The share of callers who should be answered in that time. Staffing plans for it.
+    SERVICE_LEVEL_PERCENT = Setting::new("service_level_percent", Whole(1, 99))
+        .default(80).option("service-level").since(PLANNING_SINCE);
+    /// The mean time after which staffing expects a waiting caller to hang up. Without it, that is measured.
+    PATIENCE_MS = Setting::new("patience_ms", Millis(1_000, DAY_MS)).option("patience").since(PLANNING_SINCE);
     /// How long an agent pauses after missing an offer, for each cause.
     AFTER_DECLINE = Setting::new("after_decline", Record(AFTER_DECLINE_FIELDS))
         .options(Options::PerField);

@@ -49,6 +49,19 @@ impl State {
         given.map_or(queue::HOLD_MAX_MS.millis(), Millis)
     }
 
+    /// The share of this queue's callers who should be answered in time.
+    #[must_use]
+    pub fn service_level_percent(&self, row: &Queue) -> u64 {
+        let given = self.of_queue(row, &queue::SERVICE_LEVEL_PERCENT).and_then(Value::as_whole);
+        given.unwrap_or(queue::SERVICE_LEVEL_PERCENT.whole())
+    }
+
+    /// The patience that a planner has set for this queue's callers.
+    #[must_use]
+    pub fn patience(&self, row: &Queue) -> Option<Millis> {
+        self.of_queue(row, &queue::PATIENCE_MS)?.as_whole().map(Millis)
+    }
+
     /// True when voicemail in this queue waits without being offered.
     #[must_use]
     pub fn keeps_messages(&self, row: &Queue) -> bool {

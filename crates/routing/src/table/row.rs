@@ -199,6 +199,13 @@ pub enum TableTag {
     /// Rows of the history, never of the state.
     LineQuality = 128,
     Conference = 129,
+    PlanningSettings = 130,
+    Import = 131,
+    /// Rows of the history, never of the state.
+    ImportedPart = 132,
+    Mark = 133,
+    Pattern = 134,
+    Downtime = 135,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -38,7 +38,7 @@ use super::{
 };
 
 /// What the center gets besides its files. Spaces part the words.
-const FURNISHING: [&str; 9] = [
+const FURNISHING: [&str; 11] = [
     "queue set sales --display-name Sales --record always --record-percent 25 --record-keep-days 1",
     "queue set support --display-name Support",
     "queue set billing --display-name Billing",
@@ -48,6 +48,8 @@ const FURNISHING: [&str; 9] = [
     "alert put long-calls --when talk --amber 75 --red 150",
     "alert put long-breaks --when break --amber 900",
     "report put weekly --title Teams --of team --period last-week --by day --time-zone Europe/London",
+    "forecast set --zone Europe/London --absence 5",
+    "forecast mark tomorrow --hours 09:00-13:00 --percent 30 --queue sales --note Newsletter",
 ];
 /// Bounds a hang.
 const WITHIN_MS: u64 = 30_000;
@@ -152,6 +154,9 @@ async fn found(place: &Place, password: &str) -> Result<String> {
     let commands = users.iter().chain([&widget]).map(String::as_str).chain(FURNISHING);
     try_join_all(commands.map(async |words| place.tandem(&Vec::from_iter(words.split(' '))).await))
         .await?;
+    for words in staff::patterns() {
+        place.tandem(&Vec::from_iter(words.iter().map(String::as_str))).await?;
+    }
     let session = session(place)?;
     for name in staff::agents().into_iter().map(|agent| agent.name).chain([SUPERVISOR.to_owned()]) {
         let request =

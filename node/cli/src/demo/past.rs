@@ -42,6 +42,7 @@ const TENANT: TenantId = TenantId::DEFAULT;
 /// Calls in each hour of a working day, by UTC. A day of the weekend has half as many.
 const CALLS_BY_HOUR: [u64; 24] =
     [2, 1, 1, 1, 2, 4, 10, 22, 38, 46, 42, 32, 28, 36, 38, 32, 26, 18, 12, 8, 6, 4, 3, 2];
+const CUSTOMERS: u64 = 100;
 /// Each caller wants one of these queues, and has called this number.
 const WANTED: [(&str, &str); 7] = [
     ("sales", "8001"),
@@ -95,14 +96,18 @@ fn make_up(state: &State, now: UtcMillis) -> Result<Vec<Row>> {
         let begins = quarter * quarter_ms;
         // The first day of 1970 was a Thursday.
         let is_weekend = matches!(begins / day_ms % 7, 2 | 3);
-        let of_hour = CALLS_BY_HOUR[usize::try_from(begins % day_ms / Grain::Hour.ms())?]
-            / if is_weekend { 2 } else { 1 };
-        let (calls, mut sums) = ((of_hour + past.below(4)) / 4, Quarter::default());
+        let hour = begins % day_ms / Grain::Hour.ms();
+        let of_hour = CALLS_BY_HOUR[usize::try_from(hour)?];
+        // Each of many customers calls by chance.
+        let one_in = CUSTOMERS * if is_weekend { 8 } else { 4 };
+        let calls = (0..CUSTOMERS).filter(|_| past.below(one_in) < of_hour).count() as u64;
+        let mut sums = Quarter { on_shift: staff::on_shift(hour, is_weekend), ..<_>::default() };
         for at in 0..calls {
             let began = UtcMillis(begins + (at * quarter_ms + past.below(quarter_ms)) / calls);
             past.call(began, calls, &mut sums)?;
         }
-        let Quarter { queues, numbers, agents, breaks, sites } = sums;
+        past.wait_for_calls(&mut sums)?;
+        let Quarter { queues, numbers, agents, breaks, sites, .. } = sums;
         let all = [
             blocks(Subject::Queue, begins, queues),
             blocks(Subject::Number, begins, numbers),
@@ -124,6 +129,8 @@ fn blocks<T: Sums>(subject: Subject, begins: u64, sums: BTreeMap<String, T>) -> 
 
 #[derive(Default)]
 struct Quarter {
+    /// Places among the agents.
+    on_shift: Vec<usize>,
     queues: BTreeMap<String, QueueInterval>,
     numbers: BTreeMap<String, QueueInterval>,
     agents: BTreeMap<String, AgentInterval>,
@@ -148,15 +155,34 @@ impl Past<'_> {
         all[self.dice.next_u32() as usize % all.len()]
     }
 
+    /// Those who have a shift are ready for the rest of the quarter. Now and then one is not.
+    fn wait_for_calls(&mut self, quarter: &mut Quarter) -> Result<()> {
+        for place in &quarter.on_shift {
+            if self.below(20) == 0 {
+                continue;
+            }
+            let agent = &self.agents[*place];
+            let member = Member::of(&agent.name.parse()?, Some(&agent.team().parse()?)).to_string();
+            let sums = quarter.agents.entry(member).or_default();
+            let used = [sums.talk, sums.wrap_up, sums.ringing, sums.available, sums.not_ready];
+            let available =
+                Millis(Grain::Quarter.ms().saturating_sub(used.iter().map(|it| it.0).sum()));
+            sums.available += available;
+            quarter.sites.entry(SITES[agent.site].to_owned()).or_default().staff.available +=
+                available;
+        }
+        Ok(())
+    }
+
     /// The more calls a quarter has, the longer they wait.
     fn call(&mut self, began: UtcMillis, calls: u64, quarter: &mut Quarter) -> Result<()> {
         let (queue, number) = self.one_of(&WANTED);
-        let able: Vec<_> = self
-            .agents
-            .iter()
-            .filter(|agent| agent.queues().any(|own| own == queue))
-            .cloned()
-            .collect();
+        let is_able = |agent: &&Agent| agent.queues().any(|own| own == queue);
+        let on_shift = quarter.on_shift.iter().map(|place| &self.agents[*place]);
+        let mut able: Vec<_> = on_shift.filter(is_able).cloned().collect();
+        if able.is_empty() {
+            able.extend(self.agents.iter().filter(is_able).cloned());
+        }
         let agent = &able[self.dice.next_u32() as usize % able.len()];
         let is_held_up = self.below(40) < calls;
         let waited = Millis(3_000 + self.below(if is_held_up { 150_000 } else { 12_000 }));

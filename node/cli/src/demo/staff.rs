@@ -1,6 +1,6 @@
 //! The people of the demo, who are all made up: agents in three teams, and a user for each role.
 
-use std::fmt::Write;
+use std::{fmt::Write, ops::Range};
 
 use super::sites::{CITIES, SITES};
 
@@ -105,4 +105,47 @@ pub(super) fn document() -> Result<String, std::fmt::Error> {
          [[agent]]\nname = {NEWCOMER:?}\ndisplay_name = \"Robin Ellis\"\nsite = \"lon\"\nteam = \"london\"\nqueues = [\"website\"]"
     )?;
     Ok(text)
+}
+
+/// A shift pattern of named agents. Its hours are those of UTC, as the made-up calls' are.
+struct Shift {
+    name: &'static str,
+    has_weekends: bool,
+    from_hour: u64,
+    hours: u64,
+    /// Places in [`AGENTS`].
+    agents: Range<usize>,
+}
+
+const SHIFTS: [Shift; 3] = [
+    Shift { name: "early", has_weekends: false, from_hour: 6, hours: 8, agents: 0..9 },
+    Shift { name: "late", has_weekends: false, from_hour: 12, hours: 8, agents: 9..15 },
+    Shift { name: "night", has_weekends: true, from_hour: 20, hours: 10, agents: 15..18 },
+];
+
+/// The places of the agents who have a shift in this hour of a day.
+pub(super) fn on_shift(hour: u64, is_weekend: bool) -> Vec<usize> {
+    let runs = |shift: &Shift| {
+        (hour + 24 - shift.from_hour) % 24 < shift.hours && (shift.has_weekends || !is_weekend)
+    };
+    SHIFTS.into_iter().filter(runs).flat_map(|shift| shift.agents).collect()
+}
+
+/// The commands that make the shift patterns. The weekend's people have no names yet.
+pub(super) fn patterns() -> Vec<Vec<String>> {
+    let command = |name: &str, hours: &str, people: &str| {
+        let words =
+            ["shift", "pattern", name, "--from", "yesterday", "--zone", "UTC", "--hours", hours];
+        words.into_iter().chain(people.split(' ')).map(str::to_owned).collect()
+    };
+    let agents = agents();
+    let named = SHIFTS.map(|Shift { name, has_weekends, from_hour, hours, agents: places }| {
+        let names: Vec<&str> = agents[places].iter().map(|agent| agent.name.as_str()).collect();
+        let days = if has_weekends { "mon-sun" } else { "mon-fri" };
+        let hours = format!("{days} {from_hour:02}:00-{:02}:00", (from_hour + hours) % 24);
+        command(name, &hours, &format!("--agent {}", names.join(",")))
+    });
+    let staff = SITES.map(|site| format!("--staff {site}=2")).join(" ");
+    let staff = format!("{staff} --queue sales,support,billing,returns");
+    named.into_iter().chain([command("weekend", "sat,sun 06:00-20:00", &staff)]).collect()
 }

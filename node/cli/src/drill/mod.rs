@@ -3,6 +3,7 @@
 mod show;
 mod steps;
 
+use crate::planning;
 use std::{
     fs,
     io::Write,
@@ -172,13 +173,18 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             ),
             Command::Plan(_) => {
                 session.allow(READINESS_WITHIN);
-                output::print(
-                    form,
-                    &session
-                        .look(&api::ReadinessRequest { with_waits: true }, DrillsClient::readiness)
-                        .await?,
-                    show::readiness,
-                )
+                let asked = api::ReadinessRequest { with_waits: true };
+                let reply = session.look(&asked, DrillsClient::readiness).await?;
+                let advice = match form {
+                    Form::Table => planning::advice(&session, None).await,
+                    Form::Json => Ok(api::Advice::default()),
+                };
+                // A center without a forecast can be checked all the same.
+                let advice = advice.unwrap_or_else(|why| {
+                    output::say(&format!("Note: no safest hours are known: {why}"));
+                    api::Advice::default()
+                });
+                output::print(form, &reply, |reply| show::readiness(reply, &advice))
             }
             Command::Run { steps, yes } => {
                 let asked = steps.request()?;

@@ -1,5 +1,6 @@
 //! Drills, readiness and test calls as text.
 
+use crate::planning::safest_hour;
 use tandem_proto::api::v1 as api;
 
 use crate::{
@@ -91,7 +92,7 @@ fn choices(all: &[api::CutOffChoice]) -> String {
     all.iter().map(line).collect()
 }
 
-pub(super) fn readiness(reply: &api::ReadinessReply) -> String {
+pub(super) fn readiness(reply: &api::ReadinessReply, advice: &api::Advice) -> String {
     let site = |site: &api::SiteReadiness| {
         let checks = site.checks.iter().map(|it| {
             format!("\n  {:<4}{:<8}{}", if it.holds { "ok" } else { "NO" }, it.topic, it.text)
@@ -103,11 +104,12 @@ pub(super) fn readiness(reply: &api::ReadinessReply) -> String {
                 duration(with)
             )
         });
+        let hour = safest_hour(advice, &site.site).map(|text| format!("\n      hour    {text}"));
         let not = if site.survived { "" } else { "not " };
         format!(
             "The loss of {} would {not}be survived.{}{}",
             site.site,
-            checks.chain(waits).collect::<String>(),
+            checks.chain(waits).chain(hour).collect::<String>(),
             choices(&site.when_cut_off)
         )
     };

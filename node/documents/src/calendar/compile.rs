@@ -66,13 +66,13 @@ impl Source {
     }
 
     /// When it opens: the first moment at which clocks show this time or a later one.
-    fn opens(&self, date: Date, minute: u16) -> UtcMillis {
+    pub(super) fn opens(&self, date: Date, minute: u16) -> UtcMillis {
         self.moment(local(date, minute), Reading::First)
     }
 
     /// When it closes: behind the last moment at which clocks show an earlier time. Where an hour is read
     /// twice, hours that end in it go on to its second reading, and those that end with it do too.
-    fn closes(&self, date: Date, minute: u16) -> UtcMillis {
+    pub(super) fn closes(&self, date: Date, minute: u16) -> UtcMillis {
         let last = local(date, minute).checked_sub(1.millisecond());
         let last = last.unwrap_or(DateTime::MIN);
         UtcMillis(self.moment(last, Reading::Last).0)

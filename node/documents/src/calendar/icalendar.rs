@@ -11,7 +11,7 @@ use super::recurrence::{Rule, date, moment};
 
 /// An iCalendar file, in bytes.
 /// At the limit: refused.
-const ICALENDAR_BYTES_MAX: usize = 4 * 1024 * 1024;
+pub(super) const ICALENDAR_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Years that the repeating events of an iCalendar file are followed through, together.
 /// At the limit: refused.
 const REPEATED_YEARS_MAX: i32 = 5_000;
@@ -31,9 +31,9 @@ pub struct Holidays {
     pub notes: Vec<String>,
 }
 
-/// The values of an event by their names, without parameters.
+/// The values of an event by their names, each with what stands before its colon.
 #[derive(Debug, Default)]
-struct Event<'a>(BTreeMap<String, Vec<&'a str>>);
+pub(super) struct Event<'a>(BTreeMap<String, Vec<(&'a str, &'a str)>>);
 
 #[derive(Debug, Clone, Copy)]
 struct Days {
@@ -44,18 +44,22 @@ struct Days {
 }
 
 /// Among an event's values when it stands in for all later days of its series too (RFC 5545 section 3.8.4.4).
-const THIS_AND_FUTURE: &str = "RANGE=THISANDFUTURE";
+pub(super) const THIS_AND_FUTURE: &str = "RANGE=THISANDFUTURE";
 
-impl Event<'_> {
-    fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name)?.first().copied()
+impl<'a> Event<'a> {
+    pub(super) fn get(&self, name: &str) -> Option<&'a str> {
+        self.with_parameters(name).next().map(|(_, value)| value)
+    }
+
+    pub(super) fn with_parameters(&self, name: &str) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.0.get(name).into_iter().flatten().copied()
     }
 
     fn dates(&self, name: &str) -> impl Iterator<Item = Date> {
-        self.0.get(name).into_iter().flatten().flat_map(|list| list.split(',')).filter_map(date)
+        self.with_parameters(name).flat_map(|(_, list)| list.split(',')).filter_map(date)
     }
 
-    fn title(&self) -> String {
+    pub(super) fn title(&self) -> String {
         let title = self.get("SUMMARY").unwrap_or_default().replace("\\n", " ");
         title.chars().filter(|it| *it != '\\' && !it.is_control()).take(TITLE_CHARS_MAX).collect()
     }
@@ -232,7 +236,7 @@ pub fn holidays(file: &str, today: Date) -> Result<Holidays, String> {
     })
 }
 
-fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
+pub(super) fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
     let (mut events, mut open) = (Vec::<Event<'_>>::new(), Vec::new());
     for line in unfolded.lines() {
         let mut is_quoted = false;
@@ -240,10 +244,10 @@ fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
             is_quoted ^= sign == '"';
             sign == ':' && !is_quoted
         };
-        let Some((name, value)) = line.split_once(is_colon) else { continue };
+        let Some((head, value)) = line.split_once(is_colon) else { continue };
         let moves_later_days =
-            name.split(';').any(|parameter| parameter.eq_ignore_ascii_case(THIS_AND_FUTURE));
-        let name = name.split(';').next().unwrap_or_default().trim().to_ascii_uppercase();
+            head.split(';').any(|parameter| parameter.eq_ignore_ascii_case(THIS_AND_FUTURE));
+        let name = head.split(';').next().unwrap_or_default().trim().to_ascii_uppercase();
         match (name.as_str(), events.last_mut()) {
             ("BEGIN", _) => {
                 let is_event = value.trim().eq_ignore_ascii_case("VEVENT");
@@ -254,9 +258,9 @@ fn events(unfolded: &str) -> Result<Vec<Event<'_>>, String> {
             // Time zones and alarms have a DTSTART or a DURATION too.
             (_, Some(event)) if open.last() == Some(&true) => {
                 if moves_later_days {
-                    event.0.insert(THIS_AND_FUTURE.to_owned(), vec![value]);
+                    event.0.insert(THIS_AND_FUTURE.to_owned(), vec![(head, value)]);
                 }
-                event.0.entry(name).or_default().push(value.trim());
+                event.0.entry(name).or_default().push((head, value.trim()));
             }
             _ => {}
         }

@@ -1,11 +1,13 @@
-//! The days on which a whole-day event repeats: RRULE (RFC 5545 section 3.3.10).
+//! The days on which an event repeats: RRULE (RFC 5545 section 3.3.10).
+
+use std::ops::RangeInclusive;
 
 use jiff::{
     SignedDuration, Span,
     civil::{Date, DateTime},
 };
 
-const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
+pub(super) const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Frequency {
@@ -91,7 +93,24 @@ impl Rule {
         back.first_of_year().saturating_sub(Span::new().years(1))
     }
 
-    /// The days of the event from `first` to the end of a year, `last`.
+    /// The first and the last day at which [`Self::days`] must look to find all of `wanted`.
+    pub(super) fn periods_around(
+        &self,
+        start: Date,
+        wanted: &RangeInclusive<Date>,
+    ) -> (Date, Date) {
+        let first = if self.count.is_some() { start } else { start.max(*wanted.start()) };
+        let (week, last) = (Span::new().days(7), *wanted.end());
+        match self.frequency {
+            Frequency::Yearly => (first.first_of_year(), last.last_of_year()),
+            Frequency::Monthly => (first.first_of_month(), last.last_of_month()),
+            Frequency::Weekly | Frequency::Daily => {
+                (first.saturating_sub(week), last.saturating_add(week))
+            }
+        }
+    }
+
+    /// The days of the event from `first` to the end of a period, `last`.
     pub(super) fn days(&self, start: Date, first: Date, last: Date) -> Vec<Date> {
         let all = first.series(Span::new().days(1)).take_while(|day| *day <= last);
         let fitting: Vec<(i32, Date)> = all

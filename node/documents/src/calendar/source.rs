@@ -221,6 +221,21 @@ impl Source {
         &self.zone_name
     }
 
+    #[must_use]
+    pub const fn zone(&self) -> &TimeZone {
+        &self.zone
+    }
+
+    /// True for a date that has a sentence of its own, as a holiday does. A long range is a season.
+    pub(super) fn names(&self, date: Date) -> bool {
+        let is_short = |(first, last): &(Date, Date)| {
+            (*first..=*last).contains(&date) && (*last - *first).get_days() < 14
+        };
+        self.dates.contains_key(&date)
+            || self.yearly.contains_key(&(date.month(), date.day()))
+            || self.ranges.contains_key(&date) && self.spans.iter().any(is_short)
+    }
+
     /// Hours that begin on a day.
     pub(super) fn of_day(&self, date: Date) -> &[Hours] {
         let day = self

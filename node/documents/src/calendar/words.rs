@@ -78,7 +78,8 @@ fn span(text: &str) -> Result<Hours, String> {
 }
 
 /// `HH:MM` up to 24:00, also as `9.00`, `09:00:00` and `5:30pm`.
-pub(super) fn minute(text: &str) -> Option<u16> {
+#[must_use]
+pub fn minute(text: &str) -> Option<u16> {
     let text = text.split_whitespace().collect::<String>().to_ascii_lowercase();
     let (text, half_day) = match (text.strip_suffix("am"), text.strip_suffix("pm")) {
         (Some(text), _) => (text, Some(0)),

@@ -35,7 +35,7 @@ impl Api {
         asked: &api::PlanRequest,
     ) -> Result<api::PlanForecast, Status> {
         let plan = Box::new(plan(asked)?);
-        self.with_traffic(&asked.tenant, move |state, tenant, traffic| {
+        self.with_traffic(&asked.tenant, move |state, tenant, traffic, expected_change| {
             let before = state.forecast(traffic, None, SEED).map_err(refused)?;
             let is_empty = plan.weights.is_empty() && plan.agents.is_empty();
             let change = Command::ApplyPlan { tenant, plan };
@@ -56,7 +56,10 @@ impl Api {
             });
             Ok(api::PlanForecast {
                 horizon_ms: before.horizon.0,
-                arrivals: u32::try_from(traffic.arrived.len()).unwrap_or(u32::MAX),
+                arrivals: u32::try_from(traffic.arrived.len())
+                    .unwrap_or(u32::MAX)
+                    .saturating_add_signed(-expected_change),
+                expected_change,
                 arrived_within_ms: traffic.within.0,
                 sites: sites.collect(),
                 total: Some(both(String::new(), &Forecast::total)),
@@ -67,7 +70,7 @@ impl Api {
 
     pub(super) async fn proposal(&self, tenant: &str) -> Result<api::PlanProposal, Status> {
         let plan = self
-            .with_traffic(tenant, |state, tenant, traffic| {
+            .with_traffic(tenant, |state, tenant, traffic, _| {
                 state.propose_plan(tenant, traffic, SEED)
             })
             .await?;
@@ -78,7 +81,7 @@ impl Api {
     pub(crate) async fn waits_without_sites(
         &self,
     ) -> Result<(Option<Millis>, BTreeMap<Name, Millis>), Status> {
-        self.with_traffic("", |state, _, traffic| {
+        self.with_traffic("", |state, _, traffic, _| {
             let wait = |change: Option<&Command>| {
                 state.forecast(traffic, change, SEED).ok()?.total().mean_wait()
             };
@@ -92,13 +95,15 @@ impl Api {
         .await
     }
 
+    /// The work also gets the number of arrivals that the forecast of planning has added.
     async fn with_traffic<T: Send + 'static>(
         &self,
         tenant: &str,
-        work: impl FnOnce(&State, TenantId, &Traffic) -> T + Send + 'static,
+        work: impl FnOnce(&State, TenantId, &Traffic, i32) -> T + Send + 'static,
     ) -> Result<T, Status> {
         /// Each holds a copy of the state, and takes a processor for a while.
         static AT_ONCE: Semaphore = Semaphore::const_new(1);
+        let changes = self.changes_to_come().await?;
         let turn = AT_ONCE.acquire().await;
         let copy = |view: View<'_>| Ok((view.tenant, view.now, view.machine.queue().rows()));
         let (_, (tenant, now, rows)) =
@@ -132,11 +137,10 @@ impl Api {
             let first = arrived.iter().map(|(at, _)| *at).min().unwrap_or(now).max(known_since);
             let within = Millis(now.since(first).0.clamp(ARRIVED_WITHIN_MS_MIN, HORIZON_MS));
             arrived.retain(|(at, like)| now.since(*at) <= within && like.tenant != TenantId::TESTS);
-            work(
-                &state,
-                tenant,
-                &Traffic { arrived: arrived.into_iter().map(|(_, like)| like).collect(), within },
-            )
+            let mut traffic =
+                Traffic { arrived: arrived.into_iter().map(|(_, like)| like).collect(), within };
+            let change = changes.apply(&mut traffic);
+            work(&state, tenant, &traffic, change)
         });
         done.await.map_err(|error| Status::internal(format!("the forecast has failed: {error}")))
     }

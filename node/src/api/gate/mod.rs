@@ -27,7 +27,7 @@ use tandem_proto::api::v1::access::Scope;
 use tonic::Status;
 
 use super::{
-    Api, alerts, events::Streams, live::Live, reason::too_often, saved_reports,
+    Api, alerts, events::Streams, live::Live, planning, reason::too_often, saved_reports,
     teams::roster::Rosters, webhooks,
 };
 use crate::{
@@ -73,6 +73,9 @@ pub(crate) struct Gate {
     pub(super) rosters: Rosters,
     pub(super) line_rates: super::lines::LineRates,
     pub(super) sendings: Rate<TenantId>,
+    /// Forecasts and plans that are being worked out.
+    pub(super) jobs: planning::Jobs,
+    pub(super) outlook: planning::Outlook,
     pub(super) passwords: Passwords,
     pub(super) attempts: Attempts,
     pub(super) relying: Relying,
@@ -138,6 +141,8 @@ impl Gate {
             rosters: Rosters::default(),
             line_rates: <_>::default(),
             sendings: saved_reports::rate(),
+            jobs: <_>::default(),
+            outlook: <_>::default(),
             passwords: Passwords::default(),
             attempts: Attempts::default(),
             refusals: Refusals::default(),

@@ -14,7 +14,10 @@ use tower::ServiceExt;
 use super::bind::{FRAME_HEAD_BYTES, framed, next_message};
 use crate::{
     access::rules::Rule,
-    api::{Api, DOCUMENTS_MESSAGE_BYTES_MAX, flows::prompts::PROMPT_MESSAGE_BYTES_MAX},
+    api::{
+        Api, DOCUMENTS_MESSAGE_BYTES_MAX, IMPORT_BYTES_MAX,
+        flows::prompts::PROMPT_MESSAGE_BYTES_MAX,
+    },
     rpc,
 };
 
@@ -35,6 +38,9 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
     match rule.name.as_str() {
         "Config.Plan" | "Config.Apply" | "Flows.Test" | "Agents.ReadSheet" => {
             DOCUMENTS_MESSAGE_BYTES_MAX
+        }
+        "Planning.ImportHistory" | "Planning.ImportShifts" => {
+            IMPORT_BYTES_MAX + CHANGE_MESSAGE_BYTES_MAX
         }
         "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
         "Callers.Change"
@@ -136,6 +142,7 @@ impl Api {
             lines_server::LinesServer,
             mail_server::MailServer,
             phones_server::PhonesServer,
+            planning_server::PlanningServer,
             prompts_server::PromptsServer,
             queues_server::QueuesServer,
             rebalance_server::RebalanceServer,

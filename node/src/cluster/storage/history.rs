@@ -15,6 +15,7 @@ use tandem_cluster::{
     ids::{ContactId, DiskId, NodeId, SiteId},
     machine::Machine,
     outgoing::registers::Block,
+    planning::imports::Part,
     recording::catalog::{self, Fact},
     visits::EndedVisit,
 };
@@ -142,6 +143,9 @@ pub(crate) async fn page(
                 }
                 None if Block::register_of(GROUP, &key).is_some() => {
                     Block::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
+                }
+                None if Part::import_of(GROUP, &key).is_some() => {
+                    Part::read(&value).is_none_or(|(at, _)| at.0 >= asked.audit_since_ms)
                 }
                 None if has_merge && is_born_alone(&key) => true,
                 None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),

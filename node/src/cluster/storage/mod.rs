@@ -11,6 +11,7 @@ pub(crate) mod registers;
 pub(crate) mod retention;
 pub(super) mod scrub;
 pub(super) mod snapshots;
+mod unused;
 
 use std::ops::ControlFlow;
 

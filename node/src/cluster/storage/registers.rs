@@ -1,14 +1,13 @@
-//! Looks numbers up in the registers on this node's disk, and deletes the blocks of registers that are gone.
+//! Looks numbers up in the registers on this node's disk.
 
 use tandem_callcontrol::io::Screening;
 use tandem_cluster::{
     ids::{Ordinal, TenantId},
     outgoing::registers::Block,
 };
-use tandem_raft_store::StoreError;
 use tandem_routing::name::CallerNumber;
 
-use super::{GROUP, Store, first_in, history, read_aside};
+use super::{GROUP, Store, first_in, history};
 use crate::cluster::consensus::Core;
 
 /// Whether a tenant's registers bar a number. A node that is still fetching its history asks the others.
@@ -81,26 +80,4 @@ async fn on_disk(store: &Store, register: Ordinal, number: u64) -> Option<bool> 
 
 fn behind(register: Ordinal) -> Vec<u8> {
     Block::key(GROUP, Ordinal(register.0.saturating_add(1)), 0)
-}
-
-/// A lone site's copy may still go by a register that the cluster has replaced, so nothing is deleted meanwhile.
-pub(super) async fn drop_unused(core: &Core) -> Result<(), StoreError> {
-    let mut from = Block::key(GROUP, Ordinal(0), 0);
-    while !core.alone.is_serving() {
-        let (start, end) = (from.clone(), behind(Ordinal(u64::MAX)));
-        let next = move |store: &Store| {
-            first_in(store, (&start, &end), |key, _| Block::register_of(GROUP, key))
-        };
-        let Some(register) = read_aside(&core.store, next).await? else { break };
-        let is_gone = core.store.read(|replica, _| {
-            // A block that has come from another node may be ahead of this replica.
-            register <= replica.0.queue().counters().ordinal
-                && replica.0.registers().iter().all(|row| row.id != register)
-        });
-        from = behind(register);
-        if is_gone {
-            core.store.history_remove(Block::key(GROUP, register, 0), from.clone()).await?;
-        }
-    }
-    Ok(())
 }

@@ -113,7 +113,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
             _ = checks.tick() => async {
                 drop_events(store, kept_for).await?;
                 drop_audit(store).await?;
-                super::registers::drop_unused(&core).await?;
+                super::unused::drop_all(&core).await?;
                 drop_ended(store, &CONTACTS, kept_for, &mut contact).await?;
                 drop_ended(store, &OUTCOMES, kept_for, &mut outcome).await?;
                 drop_ended(store, &QUALITIES, kept_for, &mut quality).await?;

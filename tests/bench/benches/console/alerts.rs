@@ -27,7 +27,7 @@ fn rule(at: usize) -> Value {
 
 pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let mut cluster = large_center(dir.path(), programs).await?;
+    let mut cluster = large_center(dir.path(), programs, 3).await?;
     let (leader, mut talks) = (cluster.leader().await?, JoinSet::new());
     let client = &Client::sign_in(&cluster, leader).await?;
     client.call("Agents/SetNotReady", json!({"name": "agent1"})).await?;

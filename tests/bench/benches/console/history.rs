@@ -26,7 +26,9 @@ use tandem_cluster::{
     machine::history_key,
 };
 use tandem_node::cluster::replica::Replica;
-use tandem_raft_store::{DirectoryState, Expected, NoObserver, Options, Row, Start, Store, survey};
+use tandem_raft_store::{
+    DirectoryState, Expected, NoObserver, Options, Row, Start, Store, StoreHandle, survey,
+};
 use tandem_routing::{
     entity::{AgentInterval, QueueInterval},
     name::{CallerNumber, Name},
@@ -194,21 +196,21 @@ async fn all_pages(client: &Client, call: &str, mut request: Value) -> Result<Ve
     Ok(rows)
 }
 
-async fn generate(data: &Path, today: u64, days: u64) -> Result<Offered> {
+/// Opens the store of a stopped node.
+pub(crate) fn open(data: &Path) -> Result<StoreHandle<Replica>> {
     let DirectoryState::Node(found) = survey(data)? else { anyhow::bail!("the node has no data") };
     let start =
         Start::Resume(Expected { cluster: found.identity.cluster, node: found.identity.node });
-    let opened = Store::open::<Replica>(
-        &Options::new(data, start, |fatal| eprintln!("{fatal}")),
-        NoObserver,
-    )?;
+    let options = Options::new(data, start, |fatal| eprintln!("{fatal}"));
+    Ok(Store::open::<Replica>(&options, NoObserver)?.handle)
+}
+
+async fn generate(data: &Path, today: u64, days: u64) -> Result<Offered> {
+    let store = open(data)?;
     let key = |ordinal| history_key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(ordinal) });
-    let (_, pattern) = opened
-        .handle
-        .history_between(&key(0), &key(u64::MAX), 1)?
-        .pop()
-        .context("an ended contact")?;
-    opened.handle.history_remove(key(0), key(u64::MAX)).await?;
+    let (_, pattern) =
+        store.history_between(&key(0), &key(u64::MAX), 1)?.pop().context("an ended contact")?;
+    store.history_remove(key(0), key(u64::MAX)).await?;
     let names = |kind: &str| {
         (0..NAMES).map(|at| format!("{kind}{at}").parse()).collect::<Result<Vec<Name>, _>>()
     };
@@ -220,9 +222,9 @@ async fn generate(data: &Path, today: u64, days: u64) -> Result<Offered> {
         dice: Dice::new(days),
     };
     for days_ago in (1..=days).rev() {
-        opened.handle.history_import(days_of.day(today - days_ago * DAY_MS, days_ago)).await?;
+        store.history_import(days_of.day(today - days_ago * DAY_MS, days_ago)).await?;
     }
-    opened.handle.close().await?;
+    store.close().await?;
     Ok(days_of.offered)
 }
 

@@ -7,6 +7,7 @@ use std::{
     io::{BufRead, BufReader},
     path::Path,
     process::{Command, Stdio},
+    sync::Arc,
     time::{Duration, Instant},
 };
 
@@ -17,7 +18,7 @@ use serde_json::{Value, json};
 use tandem_bench::report::{Bound, Report, number};
 use tandem_chaos::{
     center::{self, QueueSetup},
-    cluster::{LocalCluster, Plan, Timing},
+    cluster::{CITIES, LocalCluster, Loopback, Plan, Timing},
     demo::busy,
 };
 use tandem_node::rpc::contacts_client::ContactsClient;
@@ -28,7 +29,7 @@ use tonic::transport::Channel;
 use crate::{Client, percentile};
 
 const AGENTS: usize = 10_000;
-const QUEUES: usize = 1_000;
+pub(crate) const QUEUES: usize = 1_000;
 const CONSOLES: usize = 200;
 const CONTACT_EVERY: Duration = Duration::from_millis(10);
 const TALK: Duration = Duration::from_secs(10);
@@ -38,7 +39,7 @@ const CONTACTS: usize = 1_200;
 
 pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     let dir = tempfile::tempdir()?;
-    let mut cluster = large_center(dir.path(), programs).await?;
+    let mut cluster = large_center(dir.path(), programs, 3).await?;
     let (leader, mut talks) = (cluster.leader().await?, JoinSet::new());
     let client = Client::sign_in(&cluster, leader).await?;
     measure(&cluster, leader, &mut talks).await?;
@@ -137,9 +138,13 @@ pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     (0..3).try_for_each(|site| cluster.kill_site(site))
 }
 
-pub(crate) async fn large_center(dir: &Path, programs: &Path) -> Result<LocalCluster> {
-    let plan =
-        Plan { timing: Timing::BETWEEN_CITIES, ..Plan::three_sites(dir, programs, 94).with_web() };
+pub(crate) async fn large_center(
+    dir: &Path,
+    programs: &Path,
+    sites: usize,
+) -> Result<LocalCluster> {
+    let plan = Plan::sites(dir, programs, [127, 94], &CITIES[..sites], Arc::new(Loopback));
+    let plan = Plan { timing: Timing::BETWEEN_CITIES, ..plan.with_web() };
     let mut cluster = LocalCluster::prepare(plan)?;
     cluster.found().await?;
     staff(&cluster).await?;
@@ -156,7 +161,10 @@ async fn staff(cluster: &LocalCluster) -> Result<()> {
         .await?;
     let api = &cluster.api(0)?;
     let hire = async |at: usize| {
-        let (name, site) = (format!("agent{at}"), cluster.plan().sites[at % 3].name.clone());
+        let sites = &cluster.plan().sites;
+        // Each thousand agents sit one site further, so that every queue has some everywhere.
+        let (name, site) =
+            (format!("agent{at}"), sites[(at + at / QUEUES) % sites.len()].name.clone());
         let queues = [0, 1, 7].map(|next| format!("q{}", (at + next) % QUEUES)).into();
         api.put_agent(api::PutAgentRequest {
             name: name.clone(),

@@ -6,6 +6,7 @@
 mod alerts;
 mod history;
 mod live;
+mod planning;
 
 use std::{path::PathBuf, process::ExitCode};
 
@@ -56,6 +57,9 @@ fn measure(arguments: &Arguments) -> Result<()> {
     }
     if arguments.wants("history") {
         runtime.block_on(history::run(&mut report, &programs)).context("history")?;
+    }
+    if arguments.wants("planning") {
+        runtime.block_on(planning::run(&mut report, &programs)).context("planning")?;
     }
     Ok(report.end(arguments.out.as_deref(), "console.md")?)
 }

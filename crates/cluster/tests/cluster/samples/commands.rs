@@ -151,6 +151,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
         // And these in `parties`.
         Command::PickUp { .. } => "pick_up",
         Command::AdmitKnownCall(_) => "admit_known_call",
+        // And these in `planning`.
+        Command::Planning { .. } => "planning",
     }
 }
 

@@ -18,6 +18,7 @@ mod lines;
 mod numbers;
 mod outgoing;
 mod parties;
+mod planning;
 mod prompts;
 pub(crate) mod recording;
 mod records;

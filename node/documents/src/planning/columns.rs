@@ -1,0 +1,66 @@
+//! Finds the row that names a table's columns, below any titles.
+
+use crate::lines::Line;
+
+/// Lines that may stand above the names of the columns.
+/// At the limit: refused.
+const TITLE_LINES_MAX: usize = 50;
+
+/// Without letter case, blanks, signs and remarks in brackets: `Calls offered (#)` is `callsoffered`.
+pub(super) fn plain(name: &str) -> String {
+    let name = name.split(['(', '[']).next().unwrap_or_default();
+    name.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+pub(super) struct Head<'a> {
+    pub(super) line: &'a Line,
+    names: Vec<String>,
+}
+
+impl<'a> Head<'a> {
+    /// The first line that `fits`, and the rows below it without repeated heads and totals.
+    pub(super) fn find(
+        lines: &'a [Line],
+        fits: impl Fn(&Self) -> bool,
+    ) -> Option<(Self, Vec<&'a Line>)> {
+        let head = |line: &'a Line| Self {
+            line,
+            names: line.cells.iter().map(|cell| plain(cell)).collect(),
+        };
+        let (at, head) = lines
+            .iter()
+            .take(TITLE_LINES_MAX)
+            .map(head)
+            .enumerate()
+            .find(|(_, head)| fits(head))?;
+        let is_total = |line: &Line| {
+            let first = line.cells.iter().find(|cell| !cell.is_empty()).map_or("", String::as_str);
+            first.starts_with(char::is_alphabetic)
+                && [
+                    "total",
+                    "totals",
+                    "grandtotal",
+                    "subtotal",
+                    "sum",
+                    "summe",
+                    "gesamt",
+                    "average",
+                ]
+                .contains(&plain(first).as_str())
+        };
+        let rows =
+            lines[at + 1..].iter().filter(|line| line.cells != head.line.cells && !is_total(line));
+        let rows = rows.collect();
+        Some((head, rows))
+    }
+
+    /// The column with the first of these names that the table has. The names are separated by blanks.
+    pub(super) fn column(&self, names: &str) -> Option<usize> {
+        names.split(' ').find_map(|name| self.names.iter().position(|own| own == name))
+    }
+}
+
+/// Empty if the table has no such column, or the row ends before it.
+pub(super) fn cell(line: &Line, column: Option<usize>) -> &str {
+    column.and_then(|at| line.cells.get(at)).map_or("", String::as_str)
+}

@@ -1,0 +1,293 @@
+//! Dates and times as exports spell them. What one cell leaves open is decided by its whole column.
+
+use std::ops::RangeInclusive;
+
+use jiff::{
+    SignedDuration, Timestamp,
+    civil::{Date, DateTime},
+    tz::Offset,
+};
+
+use super::quoted;
+use crate::calendar::minute;
+
+const DAY_S: i64 = 86_400;
+const YEARS: RangeInclusive<i16> = 1971..=2200;
+/// How each month's name begins in English, German, French and Spanish.
+const MONTHS: [&str; 12] = [
+    "jan jän ene",
+    "feb fév fev",
+    "mar mär mrz",
+    "apr avr abr",
+    "may mai",
+    "jun juin",
+    "jul juil",
+    "aug aoû aou ago",
+    "sep",
+    "oct okt",
+    "nov",
+    "dec dez déc dic",
+];
+const WEEKDAYS: &str = "mo tu we th fr sa su di mi do so";
+
+/// How `03/04/2026` is meant.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DateOrder {
+    DayFirst,
+    MonthFirst,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum SpeltDate {
+    Sure(Date),
+    /// With the order that its signs suggest.
+    Either {
+        first: i8,
+        second: i8,
+        year: i16,
+        usual: Option<DateOrder>,
+    },
+}
+
+/// What a cell says.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Spelt {
+    date: Option<SpeltDate>,
+    /// After midnight.
+    pub(super) seconds: Option<i64>,
+    offset_s: Option<i32>,
+    /// `09:00-09:15` may be the end of a step instead of an offset.
+    may_be_step: bool,
+}
+
+/// What the cells of a column have in common.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Spelling {
+    order: DateOrder,
+    has_steps: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Moment {
+    Exact(Timestamp),
+    OnTheClock(DateTime),
+}
+
+impl Spelt {
+    /// A date, a time of day, or both. An empty cell has neither.
+    pub(super) fn read(cell: &str) -> Option<Self> {
+        let text =
+            cell.to_lowercase().replace(['\u{a0}', '\u{202f}'], " ").replace('\u{2013}', "-");
+        let text = text.split('[').next()?.trim().trim_start_matches('\'');
+        if text.is_empty() {
+            return Some(Self::default());
+        }
+        let Some(colon) = text.find(':') else { return Self::without_colon(text) };
+        let begins = text[..colon].trim_end_matches(|it: char| it.is_ascii_digit()).len();
+        let (before, time) = text.split_at(begins);
+        let (mut spelt, after) = Self::time_of_day(time)?;
+        let is_iso = before
+            .strip_suffix('t')
+            .is_some_and(|date| date.ends_with(|last: char| last.is_ascii_digit()));
+        spelt.may_be_step &= !is_iso;
+        let date = format!("{} {after}", if is_iso { &before[..before.len() - 1] } else { before });
+        if !date.trim().is_empty() {
+            spelt.date = Some(spelt_date(&date)?);
+        }
+        Some(spelt)
+    }
+
+    fn without_colon(text: &str) -> Option<Self> {
+        let at = |at: DateTime, offset_s| Self {
+            date: Some(SpeltDate::Sure(at.date())),
+            seconds: Some(at.duration_since(at.date().into()).as_secs()),
+            offset_s,
+            may_be_step: false,
+        };
+        let whole = text.split(['.', ',']).next()?;
+        let number = text.replace(',', ".").parse::<f64>().ok();
+        let from_1970 = |seconds: f64| {
+            Some(Offset::UTC.to_datetime(Timestamp::from_second(seconds as i64).ok()?))
+        };
+        match (number, whole.len()) {
+            // A spreadsheet counts days from 30 December 1899.
+            (Some(days), 5) => {
+                let mut spelt = at(from_1970(((days - 25_569.0) * 1_440.0).round() * 60.0)?, None);
+                spelt.seconds.take_if(|seconds| *seconds == 0);
+                Some(spelt)
+            }
+            (Some(seconds), 9 | 10) => Some(at(from_1970(seconds)?, Some(0))),
+            (Some(ms), 13) => Some(at(from_1970(ms / 1_000.0)?, Some(0))),
+            _ => {
+                let compact = format!("{:0<14}", text.replace(['t', 'z'], ""));
+                if text.len() >= 12
+                    && let Ok(time) = DateTime::strptime("%Y%m%d%H%M%S", compact)
+                {
+                    return Some(at(time, text.ends_with('z').then_some(0)));
+                }
+                let military = (whole == text && matches!(text.len(), 3 | 4))
+                    .then(|| text.split_at_checked(text.len() - 2));
+                let military =
+                    military.flatten().and_then(|(hour, rest)| minute(&format!("{hour}:{rest}")));
+                let hour = || minute(&format!("{text}:00"));
+                match minute(&text.replace('h', ":")).or(military).or_else(hour) {
+                    Some(minute) => {
+                        Some(Self { seconds: Some(i64::from(minute) * 60), ..Self::default() })
+                    }
+                    None => Some(Self { date: Some(spelt_date(text)?), ..Self::default() }),
+                }
+            }
+        }
+    }
+
+    /// The time with which a text begins, and the rest of the text.
+    fn time_of_day(text: &str) -> Option<(Self, &str)> {
+        let (seconds, parts, rest) = clock(text)?;
+        let mut spelt = Self { seconds: Some(seconds), ..Self::default() };
+        let mut rest = rest.trim_start();
+        if let Some(after) = ["z", "utc", "gmt"].iter().find_map(|name| rest.strip_prefix(name)) {
+            spelt.offset_s = Some(0);
+            rest = after;
+        }
+        let Some((sign @ ("+" | "-"), after)) = rest.split_at_checked(1) else {
+            return Some((spelt, rest));
+        };
+        if let Some((end, _, "")) = clock(after.trim_start()) {
+            let is_step = (300..=3_600).contains(&(end - seconds).rem_euclid(DAY_S));
+            spelt.may_be_step = sign == "-" && is_step && (parts == 2 || after.starts_with(' '));
+            if spelt.may_be_step && (after.starts_with(' ') || after.ends_with('m')) {
+                return Some((spelt, ""));
+            }
+        }
+        let digits = after.replace(':', "");
+        let (hours, minutes) = digits.split_at_checked(if digits.len() > 2 {
+            digits.len() - 2
+        } else {
+            digits.len()
+        })?;
+        let seconds = hours.parse::<u8>().map(i32::from).ok()? * 3_600
+            + minutes.parse::<u8>().map_or(0, i32::from) * 60;
+        spelt.offset_s = Some(if sign == "-" { -seconds } else { seconds });
+        Some((spelt, ""))
+    }
+
+    pub(super) const fn has_date(&self) -> bool {
+        self.date.is_some()
+    }
+
+    /// With the date of another cell, if it has none itself.
+    pub(super) fn on(self, day: Self) -> Self {
+        Self { date: self.date.or(day.date), ..self }
+    }
+}
+
+/// `9:30`, `09:30:15.5` or `9:30 pm` as seconds, how many parts it has, and the rest of the text.
+fn clock(text: &str) -> Option<(i64, usize, &str)> {
+    let rest = text.trim_start_matches(|it: char| it.is_ascii_digit() || it == ':' || it == '.');
+    let parts = text[..text.len() - rest.len()].split('.').next()?.split(':');
+    let parts: Vec<i64> =
+        parts.map(|part| part.parse::<u8>().ok().map(i64::from)).collect::<Option<_>>()?;
+    let (&[mut hour, minute], second) = (parts.first_chunk()?, parts.get(2).copied().unwrap_or(0));
+    let half = |(word, hours): (&str, i64)| Some((rest.trim_start().strip_prefix(word)?, hours));
+    let half_day = [("am", 0), ("pm", 12), ("a.m.", 0), ("p.m.", 12)].into_iter().find_map(half);
+    if let Some((_, hours)) = half_day {
+        hour = (1..=12).contains(&hour).then_some(hour % 12 + hours)?;
+    }
+    let seconds = (hour * 60 + minute) * 60 + second;
+    let fits = parts.len() <= 3 && minute < 60 && second < 60 && seconds <= DAY_S;
+    fits.then_some((seconds, parts.len(), half_day.map_or(rest, |(rest, _)| rest)))
+}
+
+fn spelt_date(text: &str) -> Option<SpeltDate> {
+    let (mut numbers, mut month) = (Vec::new(), None);
+    let begins = |word: &str, ways: &str| ways.split(' ').any(|way| word.starts_with(way));
+    for word in text.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty()) {
+        let digits =
+            ["st", "nd", "rd", "th"].iter().find_map(|end| word.strip_suffix(end)).unwrap_or(word);
+        if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            numbers.push(digits);
+        } else if let Some(at) = MONTHS.iter().position(|ways| begins(word, ways)) {
+            month = Some(at as i8 + 1);
+        } else if !begins(word, WEEKDAYS) && word != "at" {
+            return None;
+        }
+    }
+    let year = |text: &str| match (text.parse::<i16>().ok()?, text.len()) {
+        (short @ 0..70, 2) => Some(2000 + short),
+        (short, 2) => Some(1900 + short),
+        (year, _) => YEARS.contains(&year).then_some(year),
+    };
+    let sure = |y: &str, month: i8, day: &str| {
+        Some(SpeltDate::Sure(Date::new(year(y)?, month, day.parse().ok()?).ok()?))
+    };
+    match (numbers.as_slice(), month) {
+        ([all], None) if all.len() == 8 => sure(&all[..4], all[4..6].parse().ok()?, &all[6..]),
+        ([y, day], Some(month)) if y.len() == 4 => sure(y, month, day),
+        ([day, y], Some(month)) => sure(y, month, day),
+        ([y, month, day], None) if y.len() == 4 => sure(y, month.parse().ok()?, day),
+        ([first, second, y], None) => Some(SpeltDate::Either {
+            first: first.parse().ok()?,
+            second: second.parse().ok()?,
+            year: year(y)?,
+            usual: text.contains('.').then_some(DateOrder::DayFirst),
+        }),
+        _ => None,
+    }
+}
+
+impl Spelling {
+    /// Each cell comes with its text.
+    pub(super) fn of_column<'a>(
+        cells: impl Iterator<Item = (&'a str, Spelt)> + Clone,
+        given: Option<DateOrder>,
+    ) -> Result<Self, String> {
+        let mut offsets = cells.clone().filter(|(_, spelt)| spelt.offset_s.is_some());
+        let has_steps = offsets.all(|(_, spelt)| spelt.may_be_step);
+        let (mut shown, mut usual, mut doubtful) = (None, None, None);
+        for (text, spelt) in cells {
+            match spelt.date {
+                Some(SpeltDate::Either { first: 13.., .. }) => {
+                    shown = shown.or(Some(DateOrder::DayFirst))
+                }
+                Some(SpeltDate::Either { second: 13.., .. }) => {
+                    shown = shown.or(Some(DateOrder::MonthFirst))
+                }
+                Some(SpeltDate::Either { first, second, usual: own, .. }) if first != second => {
+                    usual = own;
+                    doubtful = Some(text);
+                }
+                _ => {}
+            }
+        }
+        match (given.or(shown).or(usual), doubtful) {
+            (None, Some(text)) => Err(format!(
+                "{} may have its day or its month first; say which with --dates day-first or --dates month-first",
+                quoted(text)
+            )),
+            (order, _) => Ok(Self { order: order.unwrap_or(DateOrder::DayFirst), has_steps }),
+        }
+    }
+
+    /// `None` without a date, or if the calendar has no such date. A date alone means its midnight.
+    pub(super) fn moment(self, spelt: Spelt) -> Option<Moment> {
+        let date = match (spelt.date?, self.order) {
+            (SpeltDate::Sure(date), _) => date,
+            (SpeltDate::Either { first: day, second: month, year, .. }, DateOrder::DayFirst)
+            | (SpeltDate::Either { first: month, second: day, year, .. }, DateOrder::MonthFirst) => {
+                Date::new(year, month, day).ok()?
+            }
+        };
+        if !YEARS.contains(&date.year()) {
+            return None;
+        }
+        let time = DateTime::from(date)
+            .checked_add(SignedDuration::from_secs(spelt.seconds.unwrap_or(0)))
+            .ok()?;
+        Some(match spelt.offset_s {
+            Some(seconds) if !self.has_steps => {
+                Moment::Exact(Offset::from_seconds(seconds).ok()?.to_timestamp(time).ok()?)
+            }
+            _ => Moment::OnTheClock(time),
+        })
+    }
+}
