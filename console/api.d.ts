@@ -216,7 +216,7 @@ export interface QueueInterval { start_ms: number; queue: string; offered: numbe
 export interface SiteInterval { start_ms: number; site: string; answered: number; from_elsewhere: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; refused_unavailable: number; }
 export interface AgentInterval { start_ms: number; agent: string; site: string; offers: number; answered: number; missed: number; talk_ms: number; wrap_up_ms: number; ringing_ms: number; available_ms: number; not_ready_ms: number; occupancy_ppm?: number; start_utc_ms: number; team: string; }
 export interface PlanRequest { weights: Record<string, number>; agents: MembershipChange[]; steps: number; every_ms: number; idempotency_key: string; tenant: string; strand: boolean; confirmation: string; }
-export interface PlanForecast { horizon_ms: number; arrivals: number; arrived_within_ms: number; sites: SiteForecast[]; total?: SiteForecast; }
+export interface PlanForecast { horizon_ms: number; arrivals: number; arrived_within_ms: number; sites: SiteForecast[]; total?: SiteForecast; expected_change: number; }
 export interface SiteForecast { site: string; before?: Prospect; after?: Prospect; }
 export interface Prospect { mean_wait_ms?: number; contacts: number; abandoned: number; answered: number; }
 export interface ProposePlanRequest { tenant: string; }
@@ -459,6 +459,38 @@ export interface CallForHelpRequest { agent: string; tenant: string; number: str
 export interface LineReply { call: string; }
 export interface WidgetRequest { number: string; secret: string; relay: string; offer: string; call: string; lines: string[]; claims: string; }
 export interface LineQuality { agent: string; relay: string; loss_percent: number; jitter_ms: number; round_trip_ms?: number; }
+export interface GetPlanningRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
+export interface PlanningOverview { as_of?: AsOf; time_zone: string; absence_percent: number; grace_ms: number; imports: PlanningImport[]; marks: PlanningMark[]; patterns: ShiftPattern[]; }
+export interface PlanningImport { id: number; queue: string; file: string; from_utc_ms: number; to_utc_ms: number; count: number; }
+export interface PlanningMark { id: number; queue: string; from: string; to: string; hours: string; effect: string; amount: number; note: string; }
+export interface ShiftPattern { name: string; hours: string; time_zone: string; agents: string[]; staff: Record<string, number>; queues: string[]; from: string; until: string; }
+export interface SetPlanningRequest { time_zone?: string; absence_percent?: number; grace_ms?: number; idempotency_key: string; tenant: string; }
+export interface PlanningChangedReply { id: number; }
+export interface ImportRequest { file: string; file_name: string; time_zone: string; own_time_zone: string; dates: string; queue: string; named: string; agent: string; skip_unknown: boolean; idempotency_key: string; tenant: string; }
+export interface ImportReply { import?: PlanningImport; time_zone: string; notes: string[]; }
+export interface PutMarkRequest { mark?: PlanningMark; idempotency_key: string; tenant: string; }
+export interface RemovePlanningRequest { id: number; idempotency_key: string; tenant: string; }
+export interface PutPatternRequest { pattern?: ShiftPattern; own_time_zone: string; idempotency_key: string; tenant: string; }
+export interface EndPatternRequest { name: string; from: string; idempotency_key: string; tenant: string; }
+export interface ForecastRequest { queue: string; from: string; days: number; time_zone: string; ahead_days: number; page_token: string; tenant: string; }
+export interface ForecastReply { time_zone: string; quarters: ForecastPeriod[]; days: ForecastPeriod[]; total?: ForecastPeriod; notes: string[]; next_page_token: string; }
+export interface ForecastPeriod { start_utc_ms: number; offered: number; low: number; high: number; handling_s?: number; average: number; came?: number; error_percent?: number; average_error_percent?: number; in_range_percent?: number; }
+export interface StaffingRequest { from: string; days: number; time_zone: string; queue: string; skill: string; site: string; lost_sites: string[]; help_at: string; need_only: boolean; all_tenants: boolean; page_token: string; tenant: string; }
+export interface StaffingReply { time_zone: string; quarters: StaffingPeriod[]; hours: StaffingPeriod[]; total?: StaffingPeriod; by_queue: StaffingPeriod[]; by_skill: StaffingPeriod[]; by_site: StaffingPeriod[]; target_percent: number; suggestion: PatternCount[]; unreached_hours: number; notes: string[]; next_page_token: string; more_agents_for: AgentsFor[]; }
+export interface AgentsFor { agents: number; queues: string[]; skills: string[]; }
+export interface StaffingPeriod { start_utc_ms: number; name: string; offered: number; needed: number; scheduled: number; needed_hours: number; scheduled_hours: number; lacking_hours: number; service_level?: number; service_level_low?: number; service_level_high?: number; abandoned?: number; service_level_came?: number; service_level_with_all?: number; more_agents: Record<string, number>; service_level_with_more?: number; }
+export interface PatternCount { name: string; hours: string; people: number; suggested: number; }
+export interface AdviceRequest { time_zone: string; page_token: string; }
+export interface Advice { time_zone: string; hours: SafeHour[]; schedules: ProposedSchedule[]; notes: string[]; next_page_token: string; }
+export interface SafeHour { site: string; start_utc_ms: number; offered: number; late: number; service_level: number; }
+export interface ProposedSchedule { name: string; hours: string; weights: Record<string, number>; }
+export interface ShiftsRequest { from: string; days: number; time_zone: string; agent: string; team: string; page_token: string; tenant: string; }
+export interface ShiftsReply { time_zone: string; shifts: Shift[]; next_page_token: string; }
+export interface Shift { agent: string; site: string; people: number; from_utc_ms: number; to_utc_ms: number; pattern: string; }
+export interface AdherenceReply { agents: AgentAdherence[]; notes: string[]; next_page_token: string; }
+export interface AgentAdherence { agent: string; site: string; scheduled_ms: number; kept_ms: number; excused_ms: number; unplanned_ms: number; adherence_percent?: number; }
+export interface AdherenceNowReply { time_zone: string; agents: AgentOnShift[]; }
+export interface AgentOnShift { agent: string; site: string; state: string; reason: string; from_utc_ms: number; to_utc_ms: number; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -589,6 +621,20 @@ export interface Calls {
   "Phones.Seat": [SeatRequest, SeatReply];
   "Phones.SetPassword": [SetPasswordRequest, SetPasswordReply];
   "Phones.SetPasswords": [SetPasswordsRequest, BatchReply];
+  "Planning.Adherence": [ShiftsRequest, AdherenceReply];
+  "Planning.AdherenceNow": [ShiftsRequest, AdherenceNowReply];
+  "Planning.Advise": [AdviceRequest, Advice];
+  "Planning.EndPattern": [EndPatternRequest, PlanningChangedReply];
+  "Planning.Forecast": [ForecastRequest, ForecastReply];
+  "Planning.Get": [GetPlanningRequest, PlanningOverview];
+  "Planning.ImportHistory": [ImportRequest, ImportReply];
+  "Planning.ImportShifts": [ImportRequest, ImportReply];
+  "Planning.PutMark": [PutMarkRequest, PlanningChangedReply];
+  "Planning.PutPattern": [PutPatternRequest, PlanningChangedReply];
+  "Planning.Remove": [RemovePlanningRequest, PlanningChangedReply];
+  "Planning.Set": [SetPlanningRequest, PlanningChangedReply];
+  "Planning.Shifts": [ShiftsRequest, ShiftsReply];
+  "Planning.Staffing": [StaffingRequest, StaffingReply];
   "Prompts.Get": [GetPromptRequest, GetPromptReply];
   "Prompts.List": [ListPromptsRequest, ListPromptsReply];
   "Prompts.Put": [PutPromptRequest, Prompt];

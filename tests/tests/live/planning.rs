@@ -104,6 +104,26 @@ async fn a_planner_loses_a_site() {
     );
 
     lab.bring_back(0).await;
+    let tomorrow = TimeZone::UTC.to_datetime(Timestamp::now()).date() + 1.days();
+    let leave = lab.file("leave.csv");
+    fs::write(&leave, format!("agent,date,start,end,activity\namy,{tomorrow},,,leave\nbob,{tomorrow},10:00,11:00,training\n")).unwrap();
+    operator(&lab, &format!("shift import {}", leave.display()));
+    let hours = |agent: &str| {
+        let listed =
+            operator(&lab, &format!("shift list --from {tomorrow} --days 2 --agent {agent}"));
+        let from = TimeZone::UTC.to_timestamp(tomorrow.into()).unwrap().as_millisecond();
+        let hour = |at: &Value| ((at.as_i64().unwrap() - from) / 3_600_000).clamp(0, 48);
+        let shifts = listed["shifts"].as_array().unwrap().iter();
+        shifts
+            .map(|shift| hour(&shift["from_utc_ms"])..hour(&shift["to_utc_ms"]))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        [hours("amy"), hours("bob")].concat(),
+        [24..48, 0..10, 11..48],
+        "leave is taken out of a pattern"
+    );
+
     let acme = token(&lab, "acme --role admin --tenant acme");
     assert_eq!(call(&lab, 0, "Planning/Get", &acme, json!({})).await.1["imports"], json!([]));
     assert_eq!(

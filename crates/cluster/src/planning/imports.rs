@@ -82,6 +82,10 @@ pub enum Content {
     Shifts(Vec<ImportedShift>),
     /// The agents whose shifts the import replaces. Some may have none in it.
     Names(Vec<Name>),
+    /// Time that is taken out of the shifts of earlier imports and of patterns.
+    TimeOff(Vec<ImportedShift>),
+    /// Those of their shifts that begin in this time are not worked.
+    DaysOff(Vec<ImportedShift>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

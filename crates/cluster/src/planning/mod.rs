@@ -175,6 +175,10 @@ impl Machine {
             }
             PlanningCommand::Mark(spec) => {
                 self.check_queues(tenant, &spec.queue)?;
+                // A mailing that is entered twice would count twice.
+                if let Some(known) = self.marks_of(tenant).find(|row| row.spec == *spec) {
+                    return Ok(Reply::Numbered(known.id));
+                }
                 room("marks of this tenant", self.marks_of(tenant).count(), MARKS_PER_TENANT_MAX)?;
                 let id = self.queue.counters().ordinal;
                 self.marks.insert(Mark { tenant, id, spec: spec.clone() });

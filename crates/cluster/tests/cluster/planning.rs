@@ -89,6 +89,11 @@ fn marks_belong_to_their_tenant() {
         note: String::new(),
     };
     let id = number(plan(&mut sim, acme, PlanningCommand::Mark(spec.clone())));
+    assert_eq!(
+        number(plan(&mut sim, acme, PlanningCommand::Mark(spec.clone()))),
+        id,
+        "it counts once"
+    );
     assert!(
         plan(
             &mut sim,

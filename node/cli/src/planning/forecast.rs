@@ -128,16 +128,16 @@ struct Mark {
     /// Only this queue [default: all].
     #[arg(long)]
     queue: Option<String>,
-    /// Expect it to be like past holidays.
+    /// Expect it to be like past holidays, or like a Sunday if there were none.
     #[arg(long, group = "effect")]
     holiday: bool,
     /// Do not learn from it.
     #[arg(long, group = "effect")]
     ignore: bool,
     /// Expect so many percent more contacts, or fewer if it is below 0.
-    #[arg(long, value_name = "N", group = "effect", allow_negative_numbers = true)]
+    #[arg(long, value_name = "N", group = "effect", allow_negative_numbers = true, value_parser = |text: &str| text.trim_end_matches(['%', ' ']).parse::<i32>())]
     percent: Option<i32>,
-    /// Expect so many more contacts on each day.
+    /// Expect so many more contacts on each day, in each queue that the mark is for.
     #[arg(long, value_name = "N", group = "effect")]
     contacts: Option<i32>,
     /// Why, for those who read the list.
@@ -228,13 +228,15 @@ fn periods(reply: &api::ForecastReply, by: By) -> &[api::ForecastPeriod] {
     }
 }
 
-/// The rows of a table for people, without the times in which nobody is expected or came, and with one for all.
+/// The rows of a table for people, without the quarters in which nobody is expected or came, and with one for all.
 fn labelled(
     reply: &api::ForecastReply,
     by: By,
 ) -> impl Iterator<Item = (String, &api::ForecastPeriod)> {
     let clock = Clock::of(&reply.time_zone);
-    let busy = periods(reply, by).iter().filter(|row| row.offered >= 0.05 || row.came > Some(0.0));
+    let busy = periods(reply, by)
+        .iter()
+        .filter(move |row| by == By::Day || row.offered >= 0.05 || row.came > Some(0.0));
     let label = move |at| if by == By::Day { clock.day(at) } else { clock.minute(at) };
     busy.map(move |row| (label(row.start_utc_ms), row))
         .chain(reply.total.iter().map(|total| ("(all)".to_owned(), total)))

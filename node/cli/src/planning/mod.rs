@@ -22,7 +22,7 @@ use crate::{
 
 #[derive(Debug, Args)]
 struct Days {
-    /// First day: a date, today, tomorrow, yesterday, or a weekday for the next such day [default: today].
+    /// First day: a date, today, tomorrow, yesterday, or a weekday from today on [default: today].
     #[arg(long, value_name = "DAY")]
     from: Option<String>,
     /// Number of days.

@@ -66,7 +66,7 @@ enum Command {
     /// Suggest how many people of each shift pattern would cover a week's need.
     #[command(after_help = "Example:\n  tandem staffing suggest --from monday --skill french")]
     Suggest {
-        /// First day: a date, today, tomorrow, or a weekday for the next such day [default: today].
+        /// First day: a date, today, tomorrow, or a weekday from today on [default: today].
         #[arg(long, value_name = "DAY")]
         from: Option<String>,
         /// Number of days.

@@ -67,7 +67,11 @@ impl Decimals {
         if !cell.contains(':') {
             return self.number(cell.trim_end_matches('s'));
         }
-        let parts = cell.split(':').map(|part| Self::Point.number(&part.replace(',', ".")));
+        // Avaya writes half a minute as `:30`.
+        let parts = cell
+            .trim_start_matches(':')
+            .split(':')
+            .map(|part| Self::Point.number(&part.replace(',', ".")));
         let parts: Vec<f64> = parts.collect::<Option<_>>()?;
         (parts.len() <= 3).then(|| parts.iter().fold(0.0, |sum, part| sum * 60.0 + part))
     }

@@ -14,20 +14,26 @@ use tandem_planning::{
 use super::{
     Reading,
     amounts::Decimals,
-    columns::{Head, cell},
+    columns::{Head, cell, likely_head},
     queue_log, quoted,
     times::{Moment, Spelling, Spelt},
     utc_ms,
 };
 use crate::lines::{self, Line};
 
-const TIME: &str =
-    "time datetime timestamp intervalstart starttime start interval period from zeit uhrzeit";
+const TIME: &str = "time datetime timestamp intervalstart starttime start interval period from zeit uhrzeit intervall";
+const END: &str = "intervalend endtime end to bis";
 const DATE: &str = "date day startdate datum";
-const OFFERED: &str = "offered callsoffered contactsoffered offeredcalls calls contacts volume incomingcontacts anrufe";
+const OFFERED: &str = "offered callsoffered contactsoffered offeredcalls calls contacts volume incomingcontacts anrufe angeboten";
+const ANSWERED: &str =
+    "answered callsanswered answeredcalls acdcalls handled callshandled angenommen";
+const ABANDONED: &str = "abandoned callsabandoned abandonedcalls abancalls aufgelegt";
 const HANDLING: &str =
     "handlings aht ahts handlingtime handling handletime averagehandletime avghandletime";
-const QUEUE: &str = "queue queuename";
+// A column that is called only "talk time" may hold a sum.
+const TALK: &str = "avgacdtime avgtalktime averagetalktime att øgesprächszeit";
+const WRAP_UP: &str = "avgacwtime avgwrapuptime averagewrapuptime avgwrapup ønachbearbeitung";
+const QUEUE: &str = "queue queuename warteschlange";
 
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 86_400_000;
@@ -51,6 +57,39 @@ pub struct Past {
     pub covers: Range<Quarter>,
     pub quarters: BTreeMap<Quarter, Came>,
     pub step_minutes: u64,
+    /// Which columns were read, if the table has others too.
+    pub note: Option<String>,
+}
+
+/// The columns that say how many contacts came, and how long they took. Those of a pair are added up.
+struct Amounts {
+    offered: [Option<usize>; 2],
+    handling: [Option<usize>; 2],
+}
+
+impl Amounts {
+    fn of(head: &Head<'_>) -> Option<Self> {
+        let offered = match head.column(OFFERED) {
+            Some(column) => [Some(column), None],
+            None => [Some(head.column(ANSWERED)?), Some(head.column(ABANDONED)?)],
+        };
+        let handling = match (head.column(HANDLING), head.column(TALK)) {
+            (None, talk @ Some(_)) => [talk, head.column(WRAP_UP)],
+            (whole, _) => [whole, None],
+        };
+        Some(Self { offered, handling })
+    }
+
+    /// A planner must learn of a column that was meant to count and does not.
+    fn note(&self, head: &Head<'_>) -> Option<String> {
+        let used = [TIME, END, DATE, QUEUE].map(|names| head.column(names));
+        let others = head.others(&[&used[..], &self.offered, &self.handling].concat());
+        if others.is_empty() {
+            return None;
+        }
+        let read = head.titles(self.offered.into_iter().chain(self.handling).flatten());
+        Some(format!("the figures come from {read}; left out: {}", head.titles(others)))
+    }
 }
 
 struct Step {
@@ -68,11 +107,12 @@ pub fn read(text: &str, queue: &str, wrap_up_s: f32, reading: &Reading) -> Resul
     }
     let lines = lines::table(text);
     let fits = |head: &Head<'_>| {
-        head.column(OFFERED).is_some() && head.column(TIME).or(head.column(DATE)).is_some()
+        Amounts::of(head).is_some() && head.column(TIME).or(head.column(DATE)).is_some()
     };
-    let (head, mut rows) = Head::find(&lines, fits).ok_or(
-        "no row names the columns time and offered; the file needs a row such as time,offered,handling_s above its figures",
-    )?;
+    let (head, mut rows) = Head::find(&lines, fits).ok_or_else(|| {
+        format!("no row names the columns time and offered; the file needs a row such as time,offered,handling_s above its figures{}", likely_head(&lines))
+    })?;
+    let amounts = Amounts::of(&head).expect("the head fits");
     if let column @ Some(_) = head.column(QUEUE) {
         let names: BTreeSet<&str> = rows.iter().map(|row| cell(row, column)).collect();
         rows.retain(|row| cell(row, column).to_lowercase() == queue.to_lowercase());
@@ -82,8 +122,8 @@ pub fn read(text: &str, queue: &str, wrap_up_s: f32, reading: &Reading) -> Resul
     }
     // A report may end with a line that says who made it.
     while rows.pop_if(|row| is_remark(row)).is_some() {}
-    let steps = steps(&head, &rows, reading)?;
-    spread(&steps, reading)
+    let steps = steps(&head, &amounts, &rows, reading)?;
+    Ok(Past { note: amounts.note(&head), ..spread(&steps, reading)? })
 }
 
 pub(super) fn no_such_queue<'a>(queue: &str, names: impl IntoIterator<Item = &'a str>) -> String {
@@ -103,11 +143,11 @@ fn is_remark(row: &Line) -> bool {
 /// The rows by their time in milliseconds of UTC.
 fn steps(
     head: &Head<'_>,
+    amounts: &Amounts,
     rows: &[&Line],
     reading: &Reading,
 ) -> Result<BTreeMap<u64, Step>, String> {
-    let [time, date, offered, handling] =
-        [TIME, DATE, OFFERED, HANDLING].map(|names| head.column(names));
+    let [time, end, date] = [TIME, END, DATE].map(|names| head.column(names));
     let no_time = |row: &Line| {
         let text = format!("{} {}", cell(row, date), cell(row, time));
         format!(
@@ -124,43 +164,46 @@ fn steps(
             day = (cell(row, date), Spelt::read(cell(row, date)).ok_or_else(|| no_time(row))?);
         }
         let own = Spelt::read(cell(row, time.or(date))).ok_or_else(|| no_time(row))?;
+        // Avaya writes a step as three cells, and only its end says which half of the day it is in.
+        let has_dash = cell(row, time.map(|at| at + 1)) == "-";
+        let own = own.before(cell(row, if has_dash { time.map(|at| at + 2) } else { end }));
         if !own.has_date() && own.seconds.is_none() {
             return Err(no_time(row));
         }
         times.push((if own.has_date() { cell(row, time.or(date)) } else { day.0 }, own.on(day.1)));
     }
     let spelling = Spelling::of_column(times.iter().copied(), reading.dates)?;
-    let [of_offered, of_handling] = [offered, handling]
-        .map(|column| Decimals::of_column(rows.iter().map(|row| cell(row, column))));
-    let (of_offered, of_handling) = (of_offered?, of_handling?);
-    let unit_s = unit_s(cell(head.line, handling));
+    if time.is_none() && times.len() > 1 && times.iter().all(|(_, spelt)| spelt.seconds.is_none()) {
+        let titles = head.titles(0..head.line.cells.len());
+        return Err(format!(
+            "none of its columns {titles} is known to hold the time of day; name that one time, and export steps of 5 to 60 minutes"
+        ));
+    }
+    let with_decimals =
+        |columns: [Option<usize>; 2]| -> Result<Vec<(Option<usize>, Decimals)>, String> {
+            let of_column = |column| {
+                Ok((column, Decimals::of_column(rows.iter().map(|row| cell(row, column)))?))
+            };
+            columns.into_iter().filter(Option::is_some).map(of_column).collect()
+        };
+    let (offered, handling) = (with_decimals(amounts.offered)?, with_decimals(amounts.handling)?);
 
     let mut steps = BTreeMap::new();
     for (row, (_, spelt)) in rows.iter().zip(times) {
-        let line = row.number;
-        let amount = |column, read: &dyn Fn(&str) -> Option<f64>, most: u64, what: &str| match cell(
-            row, column,
-        ) {
-            "" | "-" => Ok(0.0),
-            text => read(text)
-                .filter(|amount| *amount <= most as f64)
-                .map(|amount| amount as f32)
-                .ok_or_else(|| {
-                    format!("line {line}: {} is no {what} from 0 to {most}", quoted(text))
-                }),
-        };
-        let contacts = amount(
-            offered,
-            &|text| of_offered.number(text),
-            ROW_CONTACTS_MAX,
-            "number of contacts",
-        )?;
-        let seconds = |text: &str| match text.to_lowercase().as_str() {
-            "nan" | "n/a" | "na" | "null" | "#div/0!" => Some(0.0),
-            _ => Some(of_handling.seconds(text)? * if text.contains(':') { 1.0 } else { unit_s }),
-        };
-        let each_s =
-            amount(handling, &seconds, HANDLING_MS_MAX / 1_000, "handling time in seconds")?;
+        let (line, mut contacts, mut each_s) = (row.number, 0.0, 0.0);
+        for &(column, decimals) in &offered {
+            let number = |text: &str| decimals.number(text);
+            contacts += amount(row, column, &number, ROW_CONTACTS_MAX, "number of contacts")?;
+        }
+        for &(column, decimals) in &handling {
+            let seconds = |text: &str| match text.to_lowercase().as_str() {
+                "nan" | "n/a" | "na" | "null" | "#div/0!" => Some(0.0),
+                _ if text.contains(':') => decimals.seconds(text),
+                _ => Some(decimals.seconds(text)? * unit_s(cell(head.line, column))),
+            };
+            each_s +=
+                amount(row, column, &seconds, HANDLING_MS_MAX / 1_000, "handling time in seconds")?;
+        }
         let handled = if each_s > 0.0 { contacts } else { 0.0 };
         let came = Came { offered: contacts, handled, handling_s: handled * each_s };
 
@@ -188,6 +231,23 @@ fn steps(
         }
     }
     Ok(steps)
+}
+
+fn amount(
+    row: &Line,
+    column: Option<usize>,
+    read: &dyn Fn(&str) -> Option<f64>,
+    most: u64,
+    what: &str,
+) -> Result<f32, String> {
+    let text = cell(row, column);
+    if matches!(text, "" | "-") {
+        return Ok(0.0);
+    }
+    match read(text) {
+        Some(amount) if amount <= most as f64 => Ok(amount as f32),
+        _ => Err(format!("line {}: {} is no {what} from 0 to {most}", row.number, quoted(text))),
+    }
 }
 
 /// The unit that the name of the handling time's column gives, as in `AHT (min)`.
@@ -278,5 +338,6 @@ fn spread(steps: &BTreeMap<u64, Step>, reading: &Reading) -> Result<Past, String
         covers: Quarter::at(*first)..Quarter::at(end - 1).plus(1),
         quarters,
         step_minutes: step_ms / MINUTE_MS,
+        note: None,
     })
 }

@@ -113,7 +113,7 @@ pub fn read(
     };
     let quarters = quarters.split_off(&last.days_before(LOG_DAYS_MAX));
     let first = quarters.keys().next().copied().unwrap_or(last);
-    Ok(Past { covers: first..last.plus(1), quarters, step_minutes: 15 })
+    Ok(Past { covers: first..last.plus(1), quarters, step_minutes: 15, note: None })
 }
 
 /// The same as a table, which holds no caller's number.

@@ -8,7 +8,7 @@ use tandem_routing::name::Name;
 
 use super::{
     Reading,
-    columns::{Head, cell, plain},
+    columns::{Head, cell, likely_head, plain},
     quoted,
     times::{Moment, Spelling, Spelt},
     utc_ms,
@@ -23,9 +23,9 @@ const DATE: &str = "date day startdate datum";
 const END_DATE: &str = "enddate";
 const START: &str = "start from starttime begin shiftstart beginn von";
 const END: &str = "end to endtime until shiftend finish ende bis";
-const ACTIVITY: &str = "activity";
+const ACTIVITY: &str = "activity aktivität tätigkeit";
 const WORK: &str = "work shift phone phones calls chat email queue onqueue";
-const TIME_OFF: &str = "break lunch training meeting coaching sick leave off dayoff holiday vacation absent absence pto";
+const TIME_OFF: &str = "break lunch training meeting coaching sick leave off dayoff holiday vacation absent absence pto krank urlaub pause frei schulung";
 
 const SHIFT_WORDS: &str = "early late night day morning afternoon evening weekend";
 
@@ -33,6 +33,8 @@ const HOUR_MS: u64 = 3_600_000;
 /// One shift, in milliseconds.
 /// At the limit: refused.
 pub const SHIFT_MS_MAX: u64 = 86_400_000;
+/// A longer shift across midnight is more likely one until the afternoon, as 9:00 to 5:00.
+const NIGHT_HOURS_MAX: u64 = 16;
 /// Days that one file of shifts spans.
 /// At the limit: refused.
 const SHIFTS_DAYS_MAX: u64 = 800;
@@ -44,12 +46,21 @@ const REPEATED_DAYS: [i64; 2] = [-35, 85];
 pub struct Roster {
     /// Whole days, in which all shifts begin.
     pub covers: Span,
-    /// An agent who has only time off has no shifts.
+    /// Those whose shifts it replaces. All of an agent's may have been cancelled.
     pub agents: BTreeMap<Name, Vec<Span>>,
+    /// Those of whom it names only time off. That is taken out of the shifts that they have.
+    pub away: BTreeMap<Name, Away>,
     /// Names that no agent has.
     pub unknown: BTreeSet<String>,
     /// When each agent's shifts begin, however breaks divide them.
     begins: BTreeMap<Name, BTreeSet<u64>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Away {
+    /// The shifts that begin in them are not worked.
+    pub days: Vec<Span>,
+    pub hours: Vec<Span>,
 }
 
 impl Roster {
@@ -139,6 +150,12 @@ fn is_one_of(words: &str, word: &str) -> bool {
     words.split(' ').any(|known| known == word)
 }
 
+/// True for a text such as "Annual leave".
+fn has_one_of(words: &str, text: &str) -> bool {
+    let mut own = text.split(|sign: char| !sign.is_alphanumeric());
+    is_one_of(words, &plain(text)) || own.any(|word| is_one_of(words, &word.to_lowercase()))
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Activity {
     Work,
@@ -194,24 +211,32 @@ pub fn read(text: &str, people: &People, reading: &Reading) -> Result<Roster, St
             "its shifts are more than {SHIFTS_DAYS_MAX} days apart; check their years"
         ));
     }
+    let of = |entries: &[(Activity, Span)], wanted| -> Vec<Span> {
+        entries.iter().filter(|(own, _)| *own == wanted).map(|(_, span)| span.clone()).collect()
+    };
+    let away = |entries: &[(Activity, Span)]| Away {
+        days: joined(of(entries, Activity::DaysOff)),
+        hours: joined(of(entries, Activity::TimeOff)),
+    };
     let shifts = |entries: &[(Activity, Span)]| {
-        let of = |wanted| {
-            entries.iter().filter(move |(own, _)| *own == wanted).map(|(_, span)| span.clone())
-        };
-        let days_off: Vec<Span> = of(Activity::DaysOff).collect();
-        let work = of(Activity::Work)
-            .filter(|shift| days_off.iter().all(|days| !days.contains(&shift.start)));
-        without(&joined(work.collect()), &joined(of(Activity::TimeOff).collect()))
+        let (Away { days, hours }, mut work) = (away(entries), of(entries, Activity::Work));
+        work.retain(|shift| days.iter().all(|days| !days.contains(&shift.start)));
+        without(&joined(work), &hours)
     };
     let begins = |(name, entries): (&Name, &Vec<(Activity, Span)>)| {
         let work = entries.iter().filter(|(activity, _)| *activity == Activity::Work);
         (name.clone(), work.map(|(_, span)| span.start).collect())
     };
     let begins = agents.iter().map(begins).collect();
-    let agents = agents.iter().map(|(name, entries)| (name.clone(), shifts(entries))).collect();
+    let is_off = |(activity, _): &(Activity, Span)| {
+        matches!(activity, Activity::TimeOff | Activity::DaysOff)
+    };
+    let (off, working): (Vec<_>, Vec<_>) =
+        agents.into_iter().partition(|(_, entries)| entries.iter().all(is_off));
     Ok(Roster {
         covers: midnight(first, 0, &reading.zone)..midnight(last, 1, &reading.zone),
-        agents,
+        agents: working.into_iter().map(|(name, entries)| (name, shifts(&entries))).collect(),
+        away: off.into_iter().map(|(name, entries)| (name, away(&entries))).collect(),
         unknown,
         begins,
     })
@@ -231,9 +256,14 @@ fn of_table(text: &str, people: &People, reading: &Reading) -> Result<Entries, S
             && (head.column(AGENT).is_some() || people.only.is_some())
     };
     let (head, rows) = Head::find(&lines, fits)
-        .ok_or("no row names the columns agent, start and end; the file needs a row such as agent,date,start,end above its shifts")?;
+        .ok_or_else(|| {
+        format!("no row names the columns agent, start and end; the file needs a row such as agent,date,start,end above its shifts{}", likely_head(&lines))
+    })?;
     let [agent, date, end_date, start, end, activity] =
         [AGENT, DATE, END_DATE, START, END, ACTIVITY].map(|names| head.column(names));
+    if activity.is_none() {
+        check_that_all_work(&head, &head.others(&[agent, date, end_date, start, end]), &rows)?;
+    }
     let no_time = |row: &Line, text: &str| {
         format!(
             "line {}: {} is no date or time; write them as 2027-01-11 and 08:30",
@@ -276,9 +306,13 @@ fn of_table(text: &str, people: &People, reading: &Reading) -> Result<Entries, S
             };
             at.map(utc_ms).ok_or_else(|| no_time(row, format!("{day_text} {text}").trim()))
         };
-        let said = plain(cell(row, activity));
-        let is_work = said.is_empty() || is_one_of(WORK, &said);
-        if !is_work && !is_one_of(TIME_OFF, &said) {
+        let said = cell(row, activity);
+        let is_work = !has_one_of(TIME_OFF, said);
+        if is_work
+            && !plain(said).is_empty()
+            && !has_one_of(WORK, said)
+            && !has_one_of(SHIFT_WORDS, said)
+        {
             return Err(format!(
                 "line {line}: the activity {} is not known; leave it empty for work, or write one of: {}",
                 quoted(cell(row, activity)),
@@ -290,7 +324,14 @@ fn of_table(text: &str, people: &People, reading: &Reading) -> Result<Entries, S
         let (activity, mut span) = match (from.seconds, to.seconds) {
             (None, None) if ends >= begins => (Activity::DaysOff, begins..moment(to, 1, end_text)?),
             (Some(_), Some(_)) if ends > begins || ends < begins && !has_own_end => {
-                let ends = if ends < begins { moment(to, 1, end_text)? } else { ends };
+                let is_night = ends < begins;
+                let ends = if is_night { moment(to, 1, end_text)? } else { ends };
+                let hours = ends.saturating_sub(begins) / HOUR_MS;
+                if is_night && hours > NIGHT_HOURS_MAX {
+                    return Err(format!(
+                        "line {line} would last {hours} hours, until the next day; write the afternoon as 17:00 or 5:00 PM, or give the end its date"
+                    ));
+                }
                 (if is_work { Activity::Work } else { Activity::TimeOff }, begins..ends)
             }
             (Some(_), None) | (None, Some(_)) => {
@@ -325,18 +366,30 @@ fn of_table(text: &str, people: &People, reading: &Reading) -> Result<Entries, S
     Ok(entries)
 }
 
+/// Leave in a column with an unknown title would be taken for work.
+fn check_that_all_work(head: &Head<'_>, unknown: &[usize], rows: &[&Line]) -> Result<(), String> {
+    let mut cells = rows.iter().flat_map(|row| unknown.iter().map(move |at| (row, *at)));
+    match cells.find(|(row, at)| is_one_of(TIME_OFF, &plain(cell(row, Some(*at))))) {
+        None => Ok(()),
+        Some((row, at)) => Err(format!(
+            "line {} has {} in the column {}; name that column activity, or remove it if the line is work",
+            row.number,
+            quoted(cell(row, Some(at))),
+            head.titles([at])
+        )),
+    }
+}
+
 fn of_calendar(text: &str, people: &People, reading: &Reading) -> Result<Entries, String> {
     let today = reading.zone.to_datetime(reading.now).date();
     let [first, last] = REPEATED_DAYS.map(|days| today.saturating_add(days.days()));
     let mut entries = Entries::default();
     for event in appointments(text, &reading.zone, first..=last)? {
         let Appointment { title, attendees, is_whole_days, times, cancelled } = &event;
-        let words = || title.split(|it: char| !it.is_alphanumeric());
+
         let activity = match is_whole_days {
             true => Activity::DaysOff,
-            false if words().any(|word| is_one_of(TIME_OFF, &word.to_lowercase())) => {
-                Activity::TimeOff
-            }
+            false if has_one_of(TIME_OFF, title) => Activity::TimeOff,
             false => Activity::Work,
         };
         if activity == Activity::Work

@@ -47,6 +47,8 @@ fn spellings_of_history() {
         "date,time,calls,handling time|20/11/26,13:00-13:15,1200,215|20/11/26,13:15 - 13:30,7,90",
         "time,offered,aht|2026-11-20T12:15:00Z,7,90|2026-11-20T07:00:00.000-05:00,1200,215",
         "time,offered,aht|\"Fri, 20 Nov 2026 12:00:00 GMT\",1200,215|\"November 20th, 2026 1:15pm\",7,90",
+        "Date,Time,,,ACD Calls,Aban Calls,Avg ACD Time,Avg ACW Time|11/20/2026,1:00,-,1:15PM,1150,50,3:00,:35|11/20/2026,1:15,-,1:30PM,7,0,1:30,",
+        "Datum;Intervall;Angeboten;AHT|11/20/2026;1:00 - 1:15PM;1200;215|11/20/2026;1:15-1:30pm;7;90",
         "time,offered,aht|1795176000,1200,215|1795176900000,7,90",
         "time,offered,aht|46346.5416666667,1200,215|20261120T131500,7,90",
         "date,start,queue,offered,aht|20261120,1300,Sales,1200,215|20-Nov-26,1315,sales,7,90|20261120,1315,other,9,9",
@@ -154,13 +156,18 @@ fn roster(file: &str) -> Result<Roster, String> {
 }
 
 fn shifts_of(file: &str) -> String {
-    let of_agent = |(name, shifts): (_, Vec<std::ops::Range<u64>>)| {
+    let of_agent = |(name, shifts): (String, Vec<std::ops::Range<u64>>)| {
         let shifts = shifts
             .iter()
             .map(|shift| format!(" {}+{}", utc(shift.start), (shift.end - shift.start) / 60_000));
         format!("{name}{}", shifts.collect::<String>())
     };
-    roster(file).expect(file).agents.into_iter().map(of_agent).collect::<Vec<_>>().join(", ")
+    let Roster { agents, away, .. } = roster(file).expect(file);
+    let agents = agents.into_iter().map(|(name, shifts)| (name.to_string(), shifts));
+    let away = away
+        .into_iter()
+        .map(|(name, away)| (format!("{name} away"), [away.days, away.hours].concat()));
+    agents.chain(away).map(of_agent).collect::<Vec<_>>().join(", ")
 }
 
 // Goal: shifts are read by the clock, through midnight and summer time, and without breaks and days off.
@@ -173,7 +180,7 @@ fn shifts_in_tables() {
         ),
         (
             "Roster|Name;Day;From;To|Lee, Amy;13.01.2027;8.00;16|bo diaz;13.01.2027;off;",
-            "amy 01-13 07:00+480, bob",
+            "amy 01-13 07:00+480, bob away 01-12 23:00+1440",
         ),
         ("agent,start,end|bob,1/13/2027 10:00 PM,1/14/2027 6:00 AM", "bob 01-13 21:00+480"),
         (
@@ -183,6 +190,10 @@ fn shifts_in_tables() {
         (
             "agent,date,start,end,activity|bob,2027-01-11,22:00,06:00,|bob,2027-01-11,02:00,03:00,break|bob,2027-01-12,,,sick",
             "bob 01-11 21:00+240 01-12 02:00+180",
+        ),
+        (
+            "agent,date,start,end,activity|amy,2027-01-11,,,Annual Leave|bob,2027-01-11,10:00,11:00,Schulung",
+            "amy away 01-10 23:00+1440, bob away 01-11 09:00+60",
         ),
         ("agent,date,start,end|amy,2027-01-11,16:00,24:00", "amy 01-11 15:00+480"),
     ] {
@@ -196,6 +207,7 @@ fn shifts_in_tables() {
     for (row, cause) in [
         ("amy,2027-01-11,08:00,08:00,", "line 2 does not end after"),
         ("amy,2027-01-11,08:00,,", "both a start and an end"),
+        ("amy,2027-01-11,9:00,5:00,", "would last 20 hours"),
         ("amy,,08:00,09:00,", "line 2 has no date"),
         ("amy,2027-01-11,08:00,09:00,yoga", "\"yoga\" is not known"),
         ("twin,2027-01-11,08:00,09:00,", "several agents"),
@@ -205,6 +217,19 @@ fn shifts_in_tables() {
         let said = roster(&format!("agent,date,start,end,activity|{row}")).unwrap_err();
         assert!(said.contains(cause), "{row}: {said}");
     }
+}
+
+// Goal: a column with an unknown title is never dropped in silence.
+#[test]
+fn unknown_columns() {
+    let said = roster("agent,date,start,end,Kind|amy,2027-01-11,08:00,16:00,Vacation").unwrap_err();
+    assert!(said.contains("\"Vacation\" in the column \"Kind\""), "{said}");
+    let said = read("Date,Slot,Calls|2026-11-20,13:00,5|2026-11-20,13:15,7").unwrap_err();
+    assert!(said.contains("\"Slot\", \"Calls\" is known to hold the time of day"), "{said}");
+    let said = read("Report|When,How many|2026-11-20 13:00,5").unwrap_err();
+    assert!(said.ends_with("line 2 has \"When\", \"How many\""), "{said}");
+    let past = read("time,calls,wrap|2026-11-20 13:00,5,30|2026-11-20 13:15,7,30").unwrap();
+    assert_eq!(past.note.unwrap(), "the figures come from \"calls\"; left out: \"wrap\"");
 }
 
 fn calendar(events: &[&str]) -> String {
@@ -258,7 +283,10 @@ fn shifts_in_calendars() {
             ],
             "amy 01-11 08:00+60, bob 01-11 08:00+60",
         ),
-        (&["SUMMARY:amy|DTSTART:20270111T000000|DTEND:20270112T000000"], "amy"),
+        (
+            &["SUMMARY:amy|DTSTART:20270111T000000|DTEND:20270112T000000"],
+            "amy away 01-10 23:00+1440",
+        ),
     ] {
         assert_eq!(shifts_of(&calendar(events)), expected, "{events:?}");
     }

@@ -83,7 +83,7 @@ impl Spelt {
             return Some(Self::default());
         }
         let Some(colon) = text.find(':') else { return Self::without_colon(text) };
-        let begins = text[..colon].trim_end_matches(|it: char| it.is_ascii_digit()).len();
+        let begins = text[..colon].trim_end_matches(|sign: char| sign.is_ascii_digit()).len();
         let (before, time) = text.split_at(begins);
         let (mut spelt, after) = Self::time_of_day(time)?;
         let is_iso = before
@@ -153,7 +153,8 @@ impl Spelt {
             return Some((spelt, rest));
         };
         if let Some((end, _, "")) = clock(after.trim_start()) {
-            let is_step = (300..=3_600).contains(&(end - seconds).rem_euclid(DAY_S));
+            spelt = spelt.before(after);
+            let is_step = is_step(spelt.seconds?, end);
             spelt.may_be_step = sign == "-" && is_step && (parts == 2 || after.starts_with(' '));
             if spelt.may_be_step && (after.starts_with(' ') || after.ends_with('m')) {
                 return Some((spelt, ""));
@@ -171,6 +172,17 @@ impl Spelt {
         Some((spelt, ""))
     }
 
+    /// Takes the half of the day from the end of its step, as in `1:00 - 1:30PM`.
+    pub(super) fn before(self, end: &str) -> Self {
+        let end = end.trim().to_lowercase();
+        let (Some(begins), Some((ends, _, ""))) = (self.seconds, clock(&end)) else { return self };
+        let other_half = (begins + DAY_S / 2) % DAY_S;
+        if end.ends_with(['m', '.']) && is_step(other_half, ends) {
+            return Self { seconds: Some(other_half), ..self };
+        }
+        self
+    }
+
     pub(super) const fn has_date(&self) -> bool {
         self.date.is_some()
     }
@@ -181,9 +193,14 @@ impl Spelt {
     }
 }
 
+fn is_step(begins_s: i64, ends_s: i64) -> bool {
+    (300..=3_600).contains(&(ends_s - begins_s).rem_euclid(DAY_S))
+}
+
 /// `9:30`, `09:30:15.5` or `9:30 pm` as seconds, how many parts it has, and the rest of the text.
 fn clock(text: &str) -> Option<(i64, usize, &str)> {
-    let rest = text.trim_start_matches(|it: char| it.is_ascii_digit() || it == ':' || it == '.');
+    let rest =
+        text.trim_start_matches(|sign: char| sign.is_ascii_digit() || sign == ':' || sign == '.');
     let parts = text[..text.len() - rest.len()].split('.').next()?.split(':');
     let parts: Vec<i64> =
         parts.map(|part| part.parse::<u8>().ok().map(i64::from)).collect::<Option<_>>()?;
@@ -201,7 +218,7 @@ fn clock(text: &str) -> Option<(i64, usize, &str)> {
 fn spelt_date(text: &str) -> Option<SpeltDate> {
     let (mut numbers, mut month) = (Vec::new(), None);
     let begins = |word: &str, ways: &str| ways.split(' ').any(|way| word.starts_with(way));
-    for word in text.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty()) {
+    for word in text.split(|sign: char| !sign.is_alphanumeric()).filter(|word| !word.is_empty()) {
         let digits =
             ["st", "nd", "rd", "th"].iter().find_map(|end| word.strip_suffix(end)).unwrap_or(word);
         if !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()) {

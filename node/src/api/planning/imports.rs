@@ -15,7 +15,7 @@ use tandem_cluster::{
         },
     },
 };
-use tandem_planning::time::SLOTS;
+use tandem_planning::{spans::Span, time::SLOTS};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{command::Rejection, encode::append, name::Name, time::UtcMillis};
 use tonic::Status;
@@ -106,7 +106,9 @@ impl Api {
             let row = state
                 .queue_named(view.tenant, &queue)
                 .ok_or_else(|| refused(Rejection::QueueMustExist(queue.clone())))?;
-            Ok((view.tenant, calendar_zone(state, row), row.wrap_up.0 as f32 / 1_000.0))
+            let of_queue =
+                calendar_zone(state, row).or(view.machine.planning_settings(view.tenant).zone);
+            Ok((view.tenant, of_queue, row.wrap_up.0 as f32 / 1_000.0))
         };
         let (_, (tenant, of_queue, wrap_up_s)) =
             self.look(&asked.tenant, api::Consistency::Linearizable.into(), look).await?;
@@ -123,7 +125,10 @@ impl Api {
             })
             .await?;
 
-        let mut notes = Vec::new();
+        let mut notes = Vec::from_iter(past.note.clone());
+        if let Some(of_queue) = of_queue.filter(|of_queue| *of_queue != time_zone) {
+            notes.push(format!("the forecast of {queue} follows the clocks and the summer time of {of_queue}; if its callers live by those of {time_zone}, give the queue a calendar in that zone"));
+        }
         if past.quarters.values().all(|came| came.handled == 0.0) {
             notes.push("the file has no handling times, which staffing needs; name their column handling_s".to_owned());
         }
@@ -184,13 +189,18 @@ impl Api {
             }
         };
         let (roster, note) = self.read_file(&asked, zone, read).await?;
+        let mut notes = Vec::from_iter(note);
+        if !roster.away.is_empty() {
+            let names: Vec<String> = roster.away.keys().map(Name::to_string).collect();
+            notes.push(format!("the file has only time off, which is taken out of the shifts that they have, for {}", some_of(&names)));
+        }
         let (from, to) = (UtcMillis(roster.covers.start), UtcMillis(roster.covers.end));
         let count = roster.agents.values().map(|shifts| shifts.len() as u64).sum();
         let spec = ImportSpec { what: Imported::Shifts, file: file_name(&asked), from, to, count };
         let import = self
             .load(tenant, spec, parts_of_roster(&roster), &time_zone, asked.idempotency_key)
             .await?;
-        Ok(api::ImportReply { import: Some(import), time_zone, notes: Vec::from_iter(note) })
+        Ok(api::ImportReply { import: Some(import), time_zone, notes })
     }
 
     /// One command follows the other, so that calls find room in the log between them. The audit has only the last.
@@ -259,8 +269,34 @@ fn parts_of_history(past: &Past) -> Vec<Part> {
 }
 
 fn parts_of_roster(roster: &Roster) -> Vec<Part> {
+    let names: Vec<Name> = roster.agents.keys().cloned().collect();
+    let mut days: BTreeMap<u32, Vec<Content>> = BTreeMap::new();
+    days.insert(
+        DAY_OF_NAMES,
+        names.chunks(ROWS_PER_PART).map(|names| Content::Names(names.to_vec())).collect(),
+    );
+    let mut add = |spans: Vec<(&Name, &Vec<Span>)>, content: fn(Vec<ImportedShift>) -> Content| {
+        for (day, rows) in rows_by_day(roster, spans) {
+            days.entry(day)
+                .or_default()
+                .extend(rows.chunks(ROWS_PER_PART).map(|rows| content(rows.to_vec())));
+        }
+    };
+    add(roster.agents.iter().collect(), Content::Shifts);
+    add(roster.away.iter().map(|(agent, away)| (agent, &away.hours)).collect(), Content::TimeOff);
+    add(roster.away.iter().map(|(agent, away)| (agent, &away.days)).collect(), Content::DaysOff);
+    let parts = |(day, contents): (u32, Vec<Content>)| {
+        (0..).zip(contents).map(move |(serial, content)| Part { day, serial, content })
+    };
+    days.into_iter().flat_map(parts).collect()
+}
+
+fn rows_by_day(
+    roster: &Roster,
+    spans: Vec<(&Name, &Vec<Span>)>,
+) -> BTreeMap<u32, Vec<ImportedShift>> {
     let mut days: BTreeMap<u32, Vec<ImportedShift>> = BTreeMap::new();
-    for (agent, shifts) in &roster.agents {
+    for (agent, shifts) in spans {
         // Shifts that follow each other without a break are one span, which may last for days.
         let pieces = shifts.iter().flat_map(|shift| {
             shift.clone().step_by(DAY_MS as usize).map(|at| at..shift.end.min(at + DAY_MS))
@@ -278,18 +314,5 @@ fn parts_of_roster(roster: &Roster) -> Vec<Part> {
             days.entry((piece.start / DAY_MS) as u32).or_default().push(shift);
         }
     }
-    let names: Vec<Name> = roster.agents.keys().cloned().collect();
-    let of_names = (0..).zip(names.chunks(ROWS_PER_PART)).map(|(serial, names)| Part {
-        day: DAY_OF_NAMES,
-        serial,
-        content: Content::Names(names.to_vec()),
-    });
-    let of_shifts = days.iter().flat_map(|(day, shifts)| {
-        (0..).zip(shifts.chunks(ROWS_PER_PART)).map(|(serial, shifts)| Part {
-            day: *day,
-            serial,
-            content: Content::Shifts(shifts.to_vec()),
-        })
-    });
-    of_names.chain(of_shifts).collect()
+    days
 }

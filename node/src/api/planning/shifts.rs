@@ -9,11 +9,11 @@ use tandem_cluster::{
     planning::{
         Pattern, PatternSpec,
         figures::read_work,
-        imports::{Content, DAY_OF_NAMES, Import, Imported},
+        imports::{Content, DAY_OF_NAMES, Import, Imported, ImportedShift},
     },
 };
 use tandem_planning::{
-    spans::{Span, joined, overlap_ms},
+    spans::{Span, joined, overlap_ms, without},
     time::QUARTER_MS,
 };
 use tandem_proto::api::v1 as api;
@@ -102,6 +102,11 @@ fn every_week(shift: &Span, zone: &TimeZone, time: &Span) -> Vec<Span> {
     begins.map(|begins| begins..begins + (shift.end - shift.start)).collect()
 }
 
+fn cover(spans: &mut Vec<Span>, more: Span) {
+    spans.push(more);
+    *spans = joined(std::mem::take(spans));
+}
+
 impl Sources {
     fn rosters(&self, tenant: TenantId, time: &Span) -> Result<Vec<&Import>, Status> {
         let all =
@@ -126,30 +131,52 @@ impl Sources {
         let is_free = |covered: &BTreeMap<Name, Vec<Span>>, agent: &Name, began: u64| {
             covered.get(agent).is_none_or(|spans| overlap_ms(spans, &(began..began + 1)) == 0)
         };
+        let mut time_off = BTreeMap::<Name, Vec<Span>>::new();
+        let worked =
+            |time_off: &BTreeMap<Name, Vec<Span>>, agent: &Name, shifts: Vec<Span>| match time_off
+                .get(agent)
+            {
+                Some(off) => without(&joined(shifts), &joined(off.clone())),
+                None => shifts,
+            };
         for Import { id, spec, .. } in self.rosters(tenant, &time)?.into_iter().rev() {
             self.check_wanted()?;
-            self.each_part(
-                *id,
-                (time.start / DAY_MS) as u32..time.end.div_ceil(DAY_MS) as u32,
-                |part| {
-                    let Content::Shifts(shifts) = part.content else { return };
-                    for row in shifts {
-                        let begins =
-                            u64::from(part.day) * DAY_MS + u64::from(row.from_minute) * MINUTE_MS;
-                        let shift = begins..begins + u64::from(row.minutes) * MINUTE_MS;
-                        let began = begins.saturating_sub(u64::from(row.after_minutes) * MINUTE_MS);
-                        if is_free(&covered, &row.agent, began) {
-                            imported.entry(row.agent).or_default().push(shift);
+            let days = (time.start / DAY_MS) as u32..time.end.div_ceil(DAY_MS) as u32;
+            self.each_part(*id, days, |part| {
+                let span = |row: &ImportedShift| {
+                    let begins =
+                        u64::from(part.day) * DAY_MS + u64::from(row.from_minute) * MINUTE_MS;
+                    begins..begins + u64::from(row.minutes) * MINUTE_MS
+                };
+                match &part.content {
+                    Content::Shifts(rows) => {
+                        for row in rows {
+                            let began = span(row)
+                                .start
+                                .saturating_sub(u64::from(row.after_minutes) * MINUTE_MS);
+                            if is_free(&covered, &row.agent, began) {
+                                let shifts = worked(&time_off, &row.agent, vec![span(row)]);
+                                imported.entry(row.agent.clone()).or_default().extend(shifts);
+                            }
                         }
                     }
-                },
-            )?;
+                    Content::TimeOff(rows) => {
+                        for row in rows {
+                            time_off.entry(row.agent.clone()).or_default().push(span(row));
+                        }
+                    }
+                    Content::DaysOff(rows) => {
+                        for row in rows {
+                            cover(covered.entry(row.agent.clone()).or_default(), span(row));
+                        }
+                    }
+                    Content::Names(_) | Content::Quarters(_) => {}
+                }
+            })?;
             self.each_part(*id, DAY_OF_NAMES..DAY_OF_NAMES + 1, |part| {
                 let Content::Names(names) = part.content else { return };
                 for name in names {
-                    let spans = covered.entry(name).or_default();
-                    spans.push(spec.from.0..spec.to.0);
-                    *spans = joined(std::mem::take(spans));
+                    cover(covered.entry(name).or_default(), spec.from.0..spec.to.0);
                 }
             })?;
         }
@@ -176,7 +203,11 @@ impl Sources {
             }
             for name in &form.spec.agents {
                 let own = shifts.iter().filter(|shift| is_free(&covered, name, shift.start));
-                all.extend(of_agent(name, Some(form.name), own.cloned().collect()));
+                all.extend(of_agent(
+                    name,
+                    Some(form.name),
+                    worked(&time_off, name, own.cloned().collect()),
+                ));
             }
             let queues: Vec<&Queue> = form
                 .spec

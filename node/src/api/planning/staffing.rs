@@ -397,8 +397,13 @@ pub(super) fn reply(
 
     let mut gathered = sources.gather(&queues, &days.stretch())?;
     let owners: BTreeSet<TenantId> = queues.iter().map(|queue| queue.tenant).collect();
-    let names: BTreeMap<QueueId, String> =
-        queues.iter().map(|queue| (queue.id, sources.queue_name(queue, &owners))).collect();
+    let asked_for: BTreeSet<QueueId> = queues.iter().map(|queue| queue.id).collect();
+    // Further agents may serve queues that were not asked for.
+    let related = gathered.lines.iter().filter_map(|line| sources.state.queues().get(&line.queue));
+    let names: BTreeMap<QueueId, String> = related
+        .filter(|queue| owners.contains(&queue.tenant))
+        .map(|queue| (queue.id, sources.queue_name(queue, &owners)))
+        .collect();
     let has_skill = |line: &Line| {
         asked.skill.is_empty()
             || sources.skills_of(line).iter().any(|own| own.eq_ignore_ascii_case(&asked.skill))
@@ -407,7 +412,7 @@ pub(super) fn reply(
         .lines
         .iter()
         .enumerate()
-        .filter(|(_, line)| names.contains_key(&line.queue) && has_skill(line));
+        .filter(|(_, line)| asked_for.contains(&line.queue) && has_skill(line));
     let chosen: Vec<usize> = chosen.map(|(place, _)| place).collect();
     if chosen.is_empty() {
         return Err(Status::not_found(

@@ -95,11 +95,9 @@ impl Summary<'_> {
         };
         let target = chosen.iter().map(|line| contacts(line) * lines[*line].target).sum::<f64>()
             / chosen.iter().map(contacts).sum::<f64>();
-        let sites = self
-            .staffing
-            .sites_of(chosen)
-            .into_iter()
-            .filter(|own| site.is_none_or(|site| site == *own));
+        let sites: BTreeSet<SiteId> =
+            self.staffing.sites_of(chosen).into_iter().chain(series.more.keys().copied()).collect();
+        let sites = sites.into_iter().filter(|own| site.is_none_or(|site| site == *own));
         let mut reply = api::StaffingReply {
             quarters: all
                 .clone()
@@ -147,15 +145,16 @@ impl Summary<'_> {
 
     fn period(&self, series: &Series<'_>, quarters: Range<usize>) -> api::StaffingPeriod {
         let hours = |agents: &[f64]| tenths(agents[quarters.clone()].iter().sum::<f64>() / 4.0);
-        let worst = |of: &dyn Fn(usize) -> (f64, f64)| {
+        let worst = |of: &dyn Fn(usize) -> [f64; 3]| {
             let order = |one: &usize, other: &usize| {
                 of(*one).partial_cmp(&of(*other)).unwrap_or(std::cmp::Ordering::Equal)
             };
             quarters.clone().rev().max_by(order).unwrap_or(quarters.start)
         };
-        let peak = worst(&|at| (tenths(series.lacking[at]), series.needed[at]));
+        let peak =
+            worst(&|at| [tenths(series.lacking[at]), series.needed[at], series.scheduled[at]]);
         let most_help =
-            worst(&|at| (series.more.values().map(|counts| f64::from(counts[at])).sum(), 0.0));
+            worst(&|at| [series.more.values().map(|counts| f64::from(counts[at])).sum(), 0.0, 0.0]);
         let help = series.more.iter().filter(|(_, counts)| counts[most_help] > 0);
         let of = |played: &Played| played.of(series.lines, quarters.clone());
         let level = |served: Served| percent(served.in_time, served.came);

@@ -55,6 +55,8 @@ fn planning_keeps_its_encoding() {
             after_minutes: 30,
         }]),
         Content::Names(vec![name("amy")]),
+        Content::TimeOff(Vec::new()),
+        Content::DaysOff(Vec::new()),
     ];
     let parts = contents.map(|content| Part { day: 20_000, serial: 1, content });
     let commands = [
