@@ -12,7 +12,7 @@ const LOOKS = [
 
 await run(async () => {
   const ada = await Person.signIn(process.env.WHO ?? "ada", { locale: process.env.LOCALE ?? "en-GB" });
-  for (const address of process.argv.length > 2 ? process.argv.slice(2) : PAGES) {
+  for (const address of process.argv.length > 2 ? process.argv.slice(2) : [...PAGES, "planning?lost=par"]) {
     await ada.open(address);
     for (const [colorScheme, width, height] of LOOKS) {
       await ada.page.emulateMedia({ colorScheme });
