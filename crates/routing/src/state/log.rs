@@ -24,6 +24,13 @@ impl State {
         self.steps_left = APPLY_WORK_MAX;
     }
 
+    /// The time that the rows have. An entry of repeated commands moves [`Self::now`] on without them, so between two entries
+    /// only this one is the same at a node that has restarted.
+    #[must_use]
+    pub const fn time_of_last_command(&self) -> ClusterTime {
+        self.committed.now
+    }
+
     /// Takes one step of the running entry's bulk work; false when none is left and the caller must
     /// leave the rest to the next entry.
     #[must_use]

@@ -18,6 +18,7 @@ impl Decimals {
     pub(super) fn of_column<'a>(cells: impl Iterator<Item = &'a str>) -> Result<Self, String> {
         let (mut doubtful, mut has_plain) = (None, false);
         for cell in cells.filter(|cell| !cell.is_empty() && !cell.contains(':')) {
+            let cell = cell.trim_end_matches(['s', ' ']);
             let Some(at) = cell.rfind(['.', ',']) else {
                 has_plain = true;
                 continue;

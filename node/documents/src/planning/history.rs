@@ -35,6 +35,8 @@ const TALK: &str = "avgacdtime avgtalktime averagetalktime att øgesprächszeit"
 const WRAP_UP: &str = "avgacwtime avgwrapuptime averagewrapuptime avgwrapup ønachbearbeitung";
 const QUEUE: &str = "queue queuename warteschlange";
 
+/// Rows of one time that differ in such a column are added up.
+const PART: &str = "skill language channel media mediatype site team sprache";
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 86_400_000;
 const STEP_MS: Range<u64> = 5 * MINUTE_MS..60 * MINUTE_MS + 1;
@@ -82,7 +84,7 @@ impl Amounts {
 
     /// A planner must learn of a column that was meant to count and does not.
     fn note(&self, head: &Head<'_>) -> Option<String> {
-        let used = [TIME, END, DATE, QUEUE].map(|names| head.column(names));
+        let used = [TIME, END, DATE, QUEUE, PART].map(|names| head.column(names));
         let others = head.others(&[&used[..], &self.offered, &self.handling].concat());
         if others.is_empty() {
             return None;
@@ -188,7 +190,7 @@ fn steps(
         };
     let (offered, handling) = (with_decimals(amounts.offered)?, with_decimals(amounts.handling)?);
 
-    let mut steps = BTreeMap::new();
+    let (mut steps, mut taken, part) = (BTreeMap::new(), BTreeSet::new(), head.column(PART));
     for (row, (_, spelt)) in rows.iter().zip(times) {
         let (line, mut contacts, mut each_s) = (row.number, 0.0, 0.0);
         for &(column, decimals) in &offered {
@@ -210,8 +212,11 @@ fn steps(
         let moment = spelling.moment(spelt).ok_or_else(|| no_time(row))?;
         let readings = readings(moment, reading);
         let zone = reading.zone.iana_name().unwrap_or("this zone");
-        match readings.iter().find(|at| !steps.contains_key(*at)) {
-            Some(at) if *at <= utc_ms(reading.now) => _ = steps.insert(*at, Step { line, came }),
+        match readings.iter().find(|at| !taken.contains(&(**at, cell(row, part)))) {
+            Some(at) if *at <= utc_ms(reading.now) => {
+                taken.insert((*at, cell(row, part)));
+                steps.entry(*at).or_insert(Step { line, came: Came::default() }).came.add(came);
+            }
             _ if contacts == 0.0 && readings.iter().all(|at| *at > utc_ms(reading.now)) => {}
             Some(_) => {
                 return Err(format!(
@@ -221,7 +226,7 @@ fn steps(
             None => {
                 return Err(match readings.first().and_then(|at| steps.get(at)) {
                     Some(Step { line: first, .. }) => format!(
-                        "lines {first} and {line} have the same time; keep one row for each step, or add a column queue"
+                        "lines {first} and {line} have the same time; keep one row for each step, or add a column queue or skill"
                     ),
                     None => format!(
                         "line {line}: clocks in {zone} skip its time when summer time begins; give the file's own zone with --zone"

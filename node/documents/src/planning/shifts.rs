@@ -143,6 +143,8 @@ impl People {
 }
 
 fn key(name: &str) -> String {
+    // Macs save a letter and its accent apart.
+    let name = icu_normalizer::ComposingNormalizerBorrowed::new_nfc().normalize(name);
     name.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
 }
 

@@ -42,6 +42,7 @@ fn quarters(past: &Past) -> String {
 fn spellings_of_history() {
     for file in [
         "time,offered,handling_s|2026-11-20 13:00,1200,215|2026-11-20 13:15,7,90",
+        "time,language,offered,aht|2026-11-20 13:00,en,1000,215 s|2026-11-20 13:00,de,200,215.0 s|2026-11-20 13:15,de,7,90 s",
         "Calls by interval||Time;Calls Offered;AHT (s)|20.11.2026 13:00;1.200;215,0|20.11.2026 13:15;7;90,0|Total;1.207;",
         "Date\tInterval\tOffered\tAHT|11/20/2026\t1:00 PM\t1,200\t3:35|\t1:15 PM\t7\t0:01:30|Made by the reporting server",
         "date,time,calls,handling time|20/11/26,13:00-13:15,1200,215|20/11/26,13:15 - 13:30,7,90",

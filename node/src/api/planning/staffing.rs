@@ -124,7 +124,11 @@ impl Sources {
             let usual_s = counted.lately.handle_time().unwrap_or(Millis(EXPECTED_HANDLE_MS)).0
                 as f64
                 / 1_000.0;
-            if ids.contains(&queue.id) {
+            // A night queue may have only the callers whom closed queues pass on.
+            let is_fed =
+                result.is_err() && queues.iter().any(|other| when_closed(other) == Some(queue.id));
+            let feeds = when_closed(queue).is_some_and(|to| ids.contains(&to));
+            if (ids.contains(&queue.id) || feeds) && !is_fed {
                 doubts.add(&self.queue_name(queue, &owners), question.known_until, &result);
                 if counted.lately.handled == 0
                     && expected.iter().any(|quarter| quarter.handling_s.is_none())

@@ -144,7 +144,8 @@ impl Summary<'_> {
     }
 
     fn period(&self, series: &Series<'_>, quarters: Range<usize>) -> api::StaffingPeriod {
-        let hours = |agents: &[f64]| tenths(agents[quarters.clone()].iter().sum::<f64>() / 4.0);
+        let hours =
+            |agents: &[f64]| (agents[quarters.clone()].iter().sum::<f64>() * 25.0).round() / 100.0;
         let worst = |of: &dyn Fn(usize) -> [f64; 3]| {
             let order = |one: &usize, other: &usize| {
                 of(*one).partial_cmp(&of(*other)).unwrap_or(std::cmp::Ordering::Equal)
