@@ -64,7 +64,7 @@ export interface TrendPoint { utc_ms: number; waiting: number; longest_wait_ms: 
 export interface ClusterSummary { sites: Site[]; nodes: Node[]; quorum?: Quorum; failing_trunks: FailingTrunk[]; }
 export interface FailingTrunk { name: string; fault: string; since_ms: number; }
 export interface WatchDeskRequest { agent: string; tenant: string; }
-export interface DeskState { as_of?: AsOf; node: string; cut_off: boolean; agent?: Agent; wrap_up_left_ms?: number; contacts: DeskContact[]; queues: DeskQueue[]; }
+export interface DeskState { as_of?: AsOf; node: string; cut_off: boolean; agent?: Agent; wrap_up_left_ms?: number; contacts: DeskContact[]; queues: DeskQueue[]; lead?: DeskLead; }
 export interface DeskContact { contact?: Contact; record_url: string; outcomes: string[]; typed: string[]; outcome: string; has_note: boolean; }
 export interface DeskQueue { name: string; waiting: number; outcomes: string[]; }
 export interface DirectoryRequest { agent: string; tenant: string; search: string; }
@@ -296,7 +296,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; lead: number; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -491,6 +491,21 @@ export interface AdherenceReply { agents: AgentAdherence[]; notes: string[]; nex
 export interface AgentAdherence { agent: string; site: string; scheduled_ms: number; kept_ms: number; excused_ms: number; unplanned_ms: number; adherence_percent?: number; }
 export interface AdherenceNowReply { time_zone: string; agents: AgentOnShift[]; }
 export interface AgentOnShift { agent: string; site: string; state: string; reason: string; from_utc_ms: number; to_utc_ms: number; }
+export interface ListCampaignsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; campaign: string; }
+export interface ListCampaignsReply { as_of?: AsOf; campaigns: Campaign[]; }
+export interface Campaign { name: string; description: string; queue: string; mode: string; state: string; notice: string; leads: number; fresh: number; waiting: number; previewed: number; ringing: number; talking: number; results: Record<string, number>; answered: number; abandoned: number; counted_since_utc_ms: number; abandoned_percent_max: number; allowance: number; answer_rate_ppm: number; mean_talk_ms: number; agents: number; automatic_agents: number; }
+export interface CampaignRequest { campaign: string; idempotency_key: string; tenant: string; }
+export interface Lead { numbers: string[]; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; attributes: LeadAttribute[]; has_opted_out: boolean; }
+export interface LeadAttribute { title: string; value: string; }
+export interface AddLeadsRequest { campaign: string; leads: Lead[]; dial_region: string; tenant: string; }
+export interface ImportLeadsRequest { campaign: string; file: string; dial_region: string; dates: string; columns: string[]; time_zone: string; tenant: string; }
+export interface LeadsReply { added: number; left_out: Record<string, number>; remarks: LeadRemark[]; notes: string[]; }
+export interface LeadRemark { line: number; reason: string; text: string; }
+export interface DecideLeadRequest { agent: string; contact: string; decision: string; idempotency_key: string; tenant: string; }
+export interface DeskLead { contact: string; campaign: string; stage: string; lead?: Lead; number: string; try_number: number; preview_left_ms?: number; has_machine_message: boolean; has_opted_out: boolean; }
+export interface ListAttemptsRequest { campaign: string; from_utc_ms: number; to_utc_ms: number; page_token: string; tenant: string; }
+export interface ListAttemptsReply { attempts: CampaignAttempt[]; next_page_token: string; }
+export interface CampaignAttempt { id: number; lead: number; began_utc_ms: number; number: string; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; try_number: number; mode: string; shown_number: string; ring_ms: number; lasted_ms: number; result: string; has_opted_out: boolean; agent: string; contact: string; message: string[]; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -521,6 +536,14 @@ export interface Calls {
   "Callers.LoadRegister": [LoadRegisterRequest, LoadRegisterReply];
   "Callers.Show": [ShowCallersRequest, ShowCallersReply];
   "Callers.UnloadRegister": [UnloadRegisterRequest, PutReply];
+  "Campaigns.AddLeads": [AddLeadsRequest, LeadsReply];
+  "Campaigns.Decide": [DecideLeadRequest, PutReply];
+  "Campaigns.ImportLeads": [ImportLeadsRequest, LeadsReply];
+  "Campaigns.List": [ListCampaignsRequest, ListCampaignsReply];
+  "Campaigns.ListAttempts": [ListAttemptsRequest, ListAttemptsReply];
+  "Campaigns.Pause": [CampaignRequest, Campaign];
+  "Campaigns.Remove": [CampaignRequest, PutReply];
+  "Campaigns.Start": [CampaignRequest, Campaign];
   "Center.Watch": [WatchCenterRequest, CenterUpdate];
   "Cluster.Backup": [BackupRequest, BackupReply];
   "Cluster.Diagnose": [DiagnoseRequest, Diagnosis];

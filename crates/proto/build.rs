@@ -46,6 +46,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     for bytes in [
         "ReadSheetRequest.file",
         "ImportRequest.file",
+        "ImportLeadsRequest.file",
         "GetPromptReply.audio",
         "PutPromptRequest.audio",
         "Voicemail.audio",

@@ -248,6 +248,26 @@ impl<M: Machine> StoreHandle<M> {
         })
     }
 
+    /// For each of these keys, whether the history has its row. It is for thousands at once, in rising order, and leaves the
+    /// cache as it is. Blocks on the disk.
+    ///
+    /// # Errors
+    /// As for [`Self::history_page`].
+    pub fn history_has(&self, wanted: &[Vec<u8>]) -> Result<Vec<bool>, StoreError> {
+        self.parts.halt.check()?;
+        let keys: Vec<Vec<u8>> = wanted.iter().map(|key| self.parts.keys.history(key)).collect();
+        self.parts.db.with(|db| {
+            let mut options = rocksdb::ReadOptions::default();
+            options.fill_cache(false);
+            let rows =
+                db.batched_multi_get_cf_opt(family(db, HISTORY), &keys, keys.is_sorted(), &options);
+            let found = rows.into_iter().map(|row| row.map(|value| value.is_some()));
+            found
+                .collect::<Result<_, _>>()
+                .map_err(|error| self.parts.halt.stop(read_fatal("history", &error)))
+        })
+    }
+
     /// Rewrites the table files that hold the history rows from one key to another, so that they no longer hold what
     /// those rows were before. Blocks on the disk.
     ///
@@ -312,6 +332,15 @@ impl<M: Machine> StoreHandle<M> {
     /// [`StoreError`] if the store stopped or stops.
     pub async fn history_remove(&self, from: Vec<u8>, to: Vec<u8>) -> Result<(), StoreError> {
         self.parts.queue.call(0, |done| Op::HistoryRemove { from, to, done }).await
+    }
+
+    /// Removes single rows. Many removed ranges would slow every reading down.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the store stopped or stops.
+    pub async fn history_delete(&self, keys: Vec<Vec<u8>>) -> Result<(), StoreError> {
+        let bytes = keys.iter().map(|key| key.len() + 32).sum();
+        self.parts.queue.call(bytes, |done| Op::HistoryDelete { keys, done }).await
     }
 
     /// Reads everything on disk and checks it, to find rot before it is needed. Blocks on the disk.

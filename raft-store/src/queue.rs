@@ -47,6 +47,8 @@ pub(crate) enum Op {
     HistoryImport { rows: Vec<Row>, done: Done },
     /// Remove history in a range of keys; `done` when written.
     HistoryRemove { from: Vec<u8>, to: Vec<u8>, done: Done },
+    /// Remove single rows of the history; `done` when written.
+    HistoryDelete { keys: Vec<Vec<u8>>, done: Done },
     /// `done` when everything before is written.
     Fence { done: Done },
     /// The same without rows that are held back.

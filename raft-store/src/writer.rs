@@ -210,6 +210,12 @@ impl Writer {
                 let (from, to) = (keys.history(&from), keys.history(&to));
                 self.batch.delete_range_cf(family(db, HISTORY), from, to);
             }
+            Op::HistoryDelete { keys, done } => {
+                group.waiters.push(Waiter::Done(done));
+                for key in keys {
+                    self.batch.delete_cf(family(db, HISTORY), self.parts.keys.history(&key));
+                }
+            }
             Op::Fence { done } | Op::HistoryFence { done } => {
                 group.waiters.push(Waiter::Done(done));
             }
@@ -494,6 +500,7 @@ impl Group {
                 | Op::InstallFlip { done, .. }
                 | Op::HistoryImport { done, .. }
                 | Op::HistoryRemove { done, .. }
+                | Op::HistoryDelete { done, .. }
                 | Op::Fence { done }
                 | Op::HistoryFence { done } => self.waiters.push(Waiter::Done(done)),
                 Op::Committed { .. }

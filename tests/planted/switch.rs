@@ -27,6 +27,7 @@ pub enum Room {
     Oversight,
     Lines,
     Parties,
+    Campaigns,
     Calling,
     Emergency,
     Alone,

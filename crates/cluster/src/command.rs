@@ -196,6 +196,8 @@ pub enum Command {
     AdmitKnownCall(Box<KnownCall>),
     /// Imports, marks, shift patterns and the settings of a tenant's planning.
     Planning { tenant: TenantId, command: Box<crate::planning::PlanningCommand> },
+    /// Leads, their turns, and what agents decide about them.
+    Campaign(Box<crate::campaigns::CampaignCommand>),
 }
 
 impl Command {

@@ -218,9 +218,13 @@ impl Call {
                     self.apply(self.leg().owner, Command::ExpireDue)?;
                 }
                 (VisitState::Flow, Phase::Asking) => self.answer(&visit)?,
-                (VisitState::Flow | VisitState::Announcement | VisitState::Notice, _) => {
-                    self.listen(&visit)?
-                }
+                (
+                    VisitState::Flow
+                    | VisitState::Announcement
+                    | VisitState::Notice
+                    | VisitState::Greeting(_),
+                    _,
+                ) => self.listen(&visit)?,
                 (VisitState::Voicemail(recording), _) if !recording.has_voice => {
                     // In μ-law, zero is the loudest sample.
                     self.report(VisitEvent::Recorded(Audio(vec![0; 8_000])))?;

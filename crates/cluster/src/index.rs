@@ -19,6 +19,10 @@ use crate::{
         phone::Seat,
         trunk::TrunkLeg,
     },
+    campaigns::{
+        attempt::{Attempt, AttemptId},
+        index::AttemptIndex,
+    },
     declared::{Indexed, Indexing, IndexingRows},
     ids::{AgentId, ContactId, LegId, NodeId, OfferNumber, Ordinal, PhoneId, TenantId},
     limits::AUDIO_BYTES_PER_S,
@@ -50,6 +54,7 @@ pub(crate) enum Expiry {
     Pause(ContactId),
     /// An agent has heard their briefing.
     Briefing(ContactId),
+    Attempt(AttemptId),
 }
 
 /// Order of takeover.
@@ -92,6 +97,7 @@ pub(crate) struct Index {
     pub(crate) legs_by_owner: BTreeMap<Owner, BTreeSet<(Urgency, LegId)>>,
     legs_by_contact: BTreeSet<(ContactId, LegId)>,
     pub(crate) leg_by_offer: BTreeMap<OfferNumber, LegId>,
+    pub(crate) attempts: AttemptIndex,
     /// The legs for which an agent's browser was rung.
     pub(crate) legs_in_browsers: BTreeSet<(AgentId, LegId)>,
     /// Bindings that only their edge can reach. No empty sets are kept.
@@ -155,6 +161,7 @@ indexed! {
     InternalLeg: add_internal_leg, remove_internal_leg;
     Node: add_node;
     CallMonitoring: add_monitoring, remove_monitoring;
+    Attempt: add_attempt;
     OutsideLeg: add_outside_leg, remove_outside_leg;
     Promise: add_promise;
     RecordedPart: add_recorded, remove_recorded;

@@ -14,6 +14,7 @@ pub mod alone;
 pub mod audit;
 mod batch;
 pub mod calls;
+pub mod campaigns;
 pub mod command;
 pub mod configuration;
 pub mod drills;

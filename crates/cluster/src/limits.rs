@@ -455,3 +455,26 @@ pub const PLANNING_KEPT_MS: u64 = 400 * 86_400_000;
 /// Times in which a site or the cluster was down.
 /// At the limit: the oldest is forgotten.
 pub const DOWNTIMES_MAX: usize = 2_000;
+
+/// Leads of one campaign.
+/// At the limit: refused.
+pub const LEADS_MAX: u64 = 20_000_000;
+/// Leads of all campaigns of one tenant.
+/// At the limit: refused; remove a campaign that is over.
+pub const LEADS_PER_TENANT_MAX: u64 = 50_000_000;
+/// Numbers of one lead.
+/// At the limit: the import names the lead, and leaves it out.
+pub const LEAD_NUMBERS_MAX: usize = 8;
+/// Bytes of a lead's name, reference, consent and attributes together.
+/// At the limit: the import names the lead, and leaves it out.
+pub const LEAD_TEXT_BYTES_MAX: usize = 4_096;
+/// Attributes of one lead.
+/// At the limit: the import names the lead, and leaves it out.
+pub const LEAD_ATTRIBUTES_MAX: usize = 64;
+/// Attempts of all campaigns at once.
+/// At the limit: no further lead is called until one has ended.
+pub const ATTEMPTS_MAX: usize = 20_000;
+/// A person who has answered a campaign's call hears an agent within this time, or else the message. The law allows 2 s, and
+/// the rest is left for the audio to begin.
+/// At the limit: the call is abandoned.
+pub const AGENT_WITHIN_MS: u64 = 1_800;

@@ -42,6 +42,7 @@ use crate::{
         streams::LegStreams,
         trunk::{TrunkLeg, TrunkPassword, TrunkReport},
     },
+    campaigns::{Campaign, LastDial, attempt::Attempt},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
     configuration::ConfigurationVersion,
     conversion::Conversion,
@@ -260,6 +261,10 @@ machine_tables! {
             marks: Mark { alone: Read, erasure: NoCaller, index: Plain, call: None },
             patterns: Pattern { alone: Read, erasure: NoCaller, index: Plain, call: None },
             downtimes: Downtime { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            campaigns: Campaign { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            /// The majority records each attempt, also one whose call goes on at a lone site.
+            attempts: Attempt { alone: Local, erasure: Passing, index: Indexed, call: None },
+            last_dial: LastDial { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -508,6 +513,7 @@ impl Machine {
         self.take_over(events);
         self.settle_absences(events);
         self.compose(composed, events);
+        self.follow_attempts(events);
         self.follow_visits(events);
         self.follow_monitoring(events);
         self.follow_internal_legs(events);
@@ -540,6 +546,9 @@ impl Machine {
         let mut changed = BTreeSet::new();
         let mut contacts: BTreeSet<_> = self.queue.touched_contacts().collect();
         self.add_touched(&mut contacts, &mut changed);
+        contacts.extend(
+            self.attempts.touched().filter_map(|id| self.attempts.get(id)).map(|row| row.contact),
+        );
         contacts.extend(changed.iter().filter_map(|id| self.legs().get(id)).map(|leg| leg.contact));
         for contact in contacts {
             changed.extend(self.index.legs_of(contact));

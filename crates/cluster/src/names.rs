@@ -9,7 +9,8 @@ use crate::{
 };
 
 impl Machine {
-    pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
+    #[must_use]
+    pub fn has_tenant(&self, tenant: TenantId) -> bool {
         tenant == TenantId::DEFAULT || self.queue.tenants().contains(&tenant)
     }
 

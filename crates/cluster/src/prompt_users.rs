@@ -7,7 +7,7 @@ use crate::{command::Rejection, ids::TenantId, machine::Machine};
 impl Machine {
     /// Something that names this prompt, as "flow main". Nothing needs the replacement of a prompt of the first set.
     pub(crate) fn prompt_user(&self, tenant: TenantId, name: &str) -> Option<String> {
-        if tandem_flow::first_set::named(name).next().is_some() {
+        if self.is_of_first_set(name) {
             return None;
         }
         if self.announcement(tenant).is_some_and(|row| row.prompt.as_str() == name) {
@@ -22,7 +22,7 @@ impl Machine {
     pub(crate) fn check_prompts_named(&self, changes: &[QueueCommand]) -> Result<(), Rejection> {
         let names_prompts = |change: &QueueCommand| match change {
             QueueCommand::ChangeSettings { tenant, spec } => {
-                matches!(spec.kind, Kind::Flow | Kind::Queue).then_some(*tenant)
+                matches!(spec.kind, Kind::Flow | Kind::Queue | Kind::Campaign).then_some(*tenant)
             }
             _ => None,
         };

@@ -108,6 +108,7 @@ impl Machine {
         // This state does not know who has signed out or was removed since.
         self.remove_tokens(Token::is_session);
         self.repeat_erasures();
+        self.pause_campaigns();
         // The log's time stood still meanwhile, for days perhaps.
         let clock_said = self.queue.utc();
         self.queue.forget_wall();

@@ -277,6 +277,8 @@ pub enum Rejection {
     PatternMustExist(Name),
     #[error("this import has been removed meanwhile; import the file again")]
     ImportMustRun,
+    #[error(transparent)]
+    Campaign(#[from] crate::campaigns::CampaignRejection),
 }
 
 /// Refuses one more of something that has reached its limit.

@@ -46,6 +46,10 @@ pub struct SipView {
     pub is_internal: bool,
     /// True while this leg rings for a call that an agent has placed.
     pub is_placed: bool,
+    /// Present on a lead's leg. The law counts it from when their phone begins to ring.
+    pub shortest_ring: Option<Millis>,
+    /// True while this leg rings a phone that is to answer by itself (RFC 5373).
+    pub asks_to_answer: bool,
     /// Present on the leg of rescuers whom an agent has consulted.
     pub emergency: Option<Box<ConsultedEmergency>>,
     /// True while rescuers are a party of the leg's call.
@@ -123,6 +127,8 @@ impl Machine {
             encryption: self
                 .agent_on(leg)
                 .map(|agent| self.encryption_of(Some(agent), self.seats_of(agent))),
+            shortest_ring: self.attempt_of_leg(leg.id).map(|row| self.shortest_ring_of(row)),
+            asks_to_answer: self.asks_phone_to_answer(leg),
             is_placed: leg.role == LegRole::Caller
                 && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),
             ..view

@@ -8,13 +8,13 @@
 use tandem_routing::{
     command::DeclineCause,
     versions::{
-        ACCESS_SINCE, ALONE_SINCE, CLAIMS_SINCE, CONFERENCES_SINCE, CONVERSATIONS_SINCE,
-        DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE, ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE,
-        FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE,
-        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE,
-        PLANNING_SINCE, PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE,
-        RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE,
-        TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        ACCESS_SINCE, ALONE_SINCE, CAMPAIGNS_SINCE, CLAIMS_SINCE, CONFERENCES_SINCE,
+        CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE,
+        ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE,
+        INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
+        OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE, PLANNING_SINCE, PROMPTS_SINCE, REACH_SINCE,
+        RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE,
+        SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -29,6 +29,7 @@ use crate::{
         phone::{Code, PhoneCommand},
         trunk::{Health, Registration},
     },
+    campaigns::{CampaignCommand, Decision, Switch},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     drills::{DrillCommand, Kind, Step},
     history::HistoryCommand,
@@ -224,6 +225,17 @@ impl Command {
                     | ImportCommand::Append { .. }
                     | ImportCommand::Finish { .. },
                 ) => PLANNING_SINCE,
+            },
+            Self::Campaign(command) => match **command {
+                CampaignCommand::AddLeads { .. }
+                | CampaignCommand::Switch { to: Switch::Paused | Switch::Running, .. }
+                | CampaignCommand::Remove { .. }
+                | CampaignCommand::Dial(_)
+                | CampaignCommand::Decide {
+                    decision: Decision::Call | Decision::Skip | Decision::Machine,
+                    ..
+                }
+                | CampaignCommand::OptOut { .. } => CAMPAIGNS_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {

@@ -125,11 +125,12 @@ pub struct Bridge {
 }
 
 impl Machine {
-    /// What the owner of this leg should make true; `None` when the leg is over.
+    /// What the owner of this leg should make true; `None` when the leg is over, or its owner must leave it alone for now.
     #[must_use]
     pub fn view(&self, id: LegId) -> Option<LegView> {
-        let leg = self.legs().get(&id)?;
+        let leg = self.legs().get(&id).filter(|leg| !self.rings_without_owner(leg))?;
         let mut goal = match (&leg.phase, leg.role) {
+            _ if let Some(goal) = self.attempt_goal(leg) => goal,
             (LegPhase::Ending { from, cause }, _) => Goal::End { from: *from, cause: *cause },
             (LegPhase::Inviting, _) => self.ring_goal(leg),
             (LegPhase::Active, role) => self.conversation_goal(leg).unwrap_or_else(|| match role {
@@ -175,7 +176,8 @@ impl Machine {
         };
         let first = &invitation.target;
         // A browser rings alone. Its agent has chosen it for this shift.
-        if first.transport == Transport::Line {
+        // Of several phones that answer by themselves, the fastest might stand in an empty room.
+        if first.transport == Transport::Line || self.asks_phone_to_answer(leg) {
             return Vec::new();
         }
         let mut sources = BTreeSet::from([(first.transport, &first.source)]);

@@ -71,6 +71,10 @@ pub enum Piece {
     Record {
         ms: u32,
     },
+    /// Silence, until the phone has fallen silent or has beeped, for at most so long.
+    Greeting {
+        ms: u32,
+    },
 }
 
 /// What follows the pieces, until the next playing.

@@ -144,6 +144,10 @@ pub enum SpeechEnd {
     Record {
         ms: u32,
     },
+    /// Silence until a person or an answering machine has finished their greeting, for at most so long.
+    Greeting {
+        ms: u32,
+    },
 }
 
 /// What a change of their flow means for a caller.

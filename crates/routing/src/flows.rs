@@ -101,7 +101,7 @@ impl Treatment {
 }
 
 /// A tenant's entries of an index.
-fn of_tenant<T>(
+pub(crate) fn of_tenant<T>(
     all: &BTreeMap<(TenantId, Name), T>,
     tenant: TenantId,
 ) -> impl Iterator<Item = (&Name, &T)> {
@@ -144,7 +144,7 @@ impl State {
         !self.index.extras.treatments.is_empty()
     }
 
-    /// Every prompt that a tenant's flows and queues name, and which one does.
+    /// Every prompt that a tenant's flows, queues and campaigns name, and which one does.
     pub fn prompts_named(&self, tenant: TenantId) -> impl Iterator<Item = (&str, Kind, &Name)> {
         let in_flows = self.flows_of(tenant).flat_map(|(name, flow)| {
             let prompts = flow.steps.iter().flat_map(|step| step.action.prompts());
@@ -152,7 +152,10 @@ impl State {
         });
         let in_queues = of_tenant(&self.index.extras.treatments, tenant)
             .flat_map(|(name, it)| it.prompts().map(move |it| (it.as_str(), Kind::Queue, name)));
-        in_flows.chain(in_queues)
+        let in_campaigns = self.campaigns_of(tenant).flat_map(|(name, rules)| {
+            rules.prompts().map(move |prompt| (prompt.as_str(), Kind::Campaign, name))
+        });
+        in_flows.chain(in_queues).chain(in_campaigns)
     }
 
     /// The highest priority with which callers come out of a tenant's flows into one of these queues. `None` when there

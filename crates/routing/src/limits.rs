@@ -267,3 +267,10 @@ pub const FAILED_CALL_WRAP_UP_MS: u64 = 4_000;
 /// How long a callback that is due waits for the agent who has promised it.
 /// At the limit: any agent of the queue gets it.
 pub const PROMISER_AWAITED_MS: u64 = 300_000;
+
+/// Campaigns of one tenant.
+/// At the limit: refused.
+pub const CAMPAIGNS_PER_TENANT_MAX: usize = 500;
+/// Campaigns of all tenants.
+/// At the limit: refused.
+pub const CAMPAIGNS_MAX: usize = 2_000;

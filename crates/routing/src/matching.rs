@@ -313,6 +313,19 @@ impl State {
         best.map(|(best, choice)| (best, choice, None))
     }
 
+    /// The first free agents for a contact that is in no line, in the order of its queue. Its class must have been prepared.
+    pub(crate) fn first_free_agents(&self, contact: &Contact) -> impl Iterator<Item = AgentId> {
+        let (class, key) = (self.index.class_of(contact), contact.wait_key());
+        let held = self.holds_before(key);
+        let mut after = None;
+        let ready = std::iter::from_fn(move || {
+            let scope = Scope { sites: self.index.open_sites(), held: &held };
+            after = self.index.first_ready(class?, &scope, after);
+            Some(after?.2)
+        });
+        ready.filter(move |agent| !self.is_held_alone(*agent, key))
+    }
+
     /// The holds of the contacts that are being confirmed ahead of this key.
     fn holds_before(&self, key: WaitKey) -> Vec<Hold<'_>> {
         if !self.index.is_confirming() {

@@ -29,6 +29,7 @@ pub mod continuity;
 pub mod dtmf;
 pub mod fence;
 pub mod g711;
+mod greeting;
 pub mod ids;
 pub mod key_tones;
 pub mod keys;

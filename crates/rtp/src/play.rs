@@ -47,6 +47,10 @@ pub enum Piece {
     Record {
         ms: u32,
     },
+    /// Silence, until the phone has fallen silent or has beeped, for at most so long.
+    Greeting {
+        ms: u32,
+    },
 }
 
 /// What follows the pieces. Music takes its place from the stream's own time.
@@ -108,7 +112,9 @@ impl Piece {
     pub(crate) fn frames(&self) -> u64 {
         let frames = match self {
             Self::Sound(audio) => audio.frames(),
-            Self::Pause { ms } | Self::Record { ms } => ms.div_ceil(FRAME_MS).into(),
+            Self::Pause { ms } | Self::Record { ms } | Self::Greeting { ms } => {
+                ms.div_ceil(FRAME_MS).into()
+            }
             Self::Beep => (BEEP_MS / FRAME_MS).into(),
         };
         frames.max(1)

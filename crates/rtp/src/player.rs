@@ -4,7 +4,9 @@ use std::{collections::VecDeque, sync::Arc};
 
 use crate::{
     g711::Codec,
+    greeting::Greeting,
     limits::{FADE_SAMPLES, FRAME_MS},
+    packet::RtpPacket,
     play::{Audio, Piece, Play, PlayEnds, Start, Then},
     recording::{Recorder, RecordingMemory, Taking},
     sounds::{Frame, Music, Sounds, Tone},
@@ -27,6 +29,8 @@ pub(crate) struct Player {
     /// How the sound that was cut would have gone on.
     fading: Option<[i16; FADE_SAMPLES]>,
     pub(crate) recorder: Recorder,
+    /// What has been heard during the first piece, if that waits for a greeting.
+    greeting: Greeting,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -59,6 +63,7 @@ impl Player {
             end: End::Never,
             fading: None,
             recorder: Recorder::new(memory),
+            greeting: Greeting::default(),
         }
     }
 
@@ -105,6 +110,7 @@ impl Player {
     fn cut(&mut self) {
         self.recorder.finish();
         self.pieces.clear();
+        self.greeting = Greeting::default();
         self.inherited = 0;
         self.position = 0;
     }
@@ -113,6 +119,14 @@ impl Player {
     pub(crate) fn close(&mut self) {
         if self.pieces.iter().any(Piece::records) {
             self.cut();
+        }
+    }
+
+    /// Takes an audio packet of the phone.
+    pub(crate) fn hear(&mut self, now: MonotonicTime, codec: Codec, packet: &RtpPacket<'_>) {
+        self.recorder.hear(now, codec, packet);
+        if let Some(Piece::Greeting { .. }) = self.pieces.front() {
+            self.greeting.hear(codec, packet.payload);
         }
     }
 
@@ -130,9 +144,8 @@ impl Player {
         match (self.pieces.front(), &self.then) {
             (Some(Piece::Sound(audio)), _) => audio.frame(codec, self.position),
             (Some(Piece::Beep), _) => *sounds.tone(Tone::Beep, codec, self.position),
-            (Some(Piece::Pause { .. } | Piece::Record { .. }), _) | (None, Then::Silence) => {
-                *silence
-            }
+            (Some(Piece::Pause { .. } | Piece::Record { .. } | Piece::Greeting { .. }), _)
+            | (None, Then::Silence) => *silence,
             (None, Then::Tune) => *sounds.music(Music::Default, codec, stream_position),
             (None, Then::Music(list)) => looped(list, codec, stream_position).unwrap_or(*silence),
         }
@@ -143,6 +156,7 @@ impl Player {
         let Some(piece) = self.pieces.front() else { return };
         let taking = match piece {
             Piece::Record { ms } => self.recorder.run(now, *ms),
+            Piece::Greeting { .. } if self.greeting.is_over_after_frame() => Taking::Over,
             _ => Taking::GoesOn,
         };
         self.position += 1;
@@ -151,6 +165,7 @@ impl Player {
         }
         self.recorder.finish();
         self.pieces.pop_front();
+        self.greeting = Greeting::default();
         self.inherited = self.inherited.saturating_sub(1);
         self.position = 0;
         if self.pieces.is_empty() {

@@ -27,6 +27,7 @@ pub(super) fn play(
             PieceProto::PauseMs(ms) => Piece::Pause { ms: *ms },
             PieceProto::Beep(_) => Piece::Beep,
             PieceProto::RecordMs(ms) => Piece::Record { ms: *ms },
+            PieceProto::GreetingMs(ms) => Piece::Greeting { ms: *ms },
         });
     }
     let then = match play.then() {

@@ -27,6 +27,7 @@ clients! {
     audit_client::AuditClient,
     calendars_client::CalendarsClient,
     callers_client::CallersClient,
+    campaigns_client::CampaignsClient,
     cluster_client::ClusterClient,
     config_client::ConfigClient,
     contacts_client::ContactsClient,

@@ -394,9 +394,11 @@ pub(super) fn details(event: &Event) -> String {
     }
     let thing = match event.kind.as_str() {
         "announcement" => "with prompt",
+        "attempt-ended" => "of campaign",
         "alert-fired" | "alert-ended" => "by rule",
         _ => &event.thing,
     };
+    words.extend((event.lead > 0).then(|| format!("for lead {}", event.lead)));
     words.extend((event.kind == "alert-fired").then(|| format!("at {}", event.amount)));
     for (what, text) in [("from", &event.caller), ("of team", &event.team), (thing, &event.name)] {
         words.extend((!text.is_empty()).then(|| format!("{what} {text}")));

@@ -16,6 +16,7 @@ mod calendar;
 mod caller_files;
 mod callers;
 mod calling;
+mod campaign;
 mod certs;
 mod clients;
 mod cluster;
@@ -143,6 +144,8 @@ enum Command {
     Agent(agent::Arguments),
     /// Manage teams of agents.
     Team(team::Arguments),
+    /// Call lists of leads: with a preview, progressively, predictively, or without agents.
+    Campaign(campaign::Arguments),
     /// Let the visitors of a site call a number from their browser.
     Widget(widget::Arguments),
     /// Manage shared phones and who sits at them.
@@ -373,6 +376,7 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Config(arguments) => config::run(arguments),
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
+        Command::Campaign(arguments) => campaign::run(arguments),
         Command::Team(arguments) => team::run(arguments),
         Command::Widget(arguments) => widget::run(arguments),
         Command::Alert(arguments) => alert::run(arguments),

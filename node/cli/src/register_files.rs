@@ -2,20 +2,19 @@
 
 use std::{
     fs::File,
-    io::{self, BufRead, BufReader, Read},
+    io::{self, Read},
     path::{Path, PathBuf},
 };
 
 use tandem_cluster::limits::REGISTERED_PER_TENANT_MAX;
-use tandem_node::lines::{self, Line};
+use tandem_node::{
+    lines::{self, Line},
+    pieces::Pieces,
+};
 use tandem_numbers::{NumberError, Reader};
 
 use super::{CliError, caller_files, output};
 
-/// So much of a file is read at once, and then the rest of its line.
-const PIECE_BYTES: u64 = 512 * 1024;
-/// At the limit: refused.
-const LINE_BYTES_MAX: u64 = 64 * 1024;
 /// A file whose lines are mostly unreadable is read by the wrong rules, and would protect hardly anybody.
 const SKIPPED_PERCENT_MAX: usize = 10;
 
@@ -71,10 +70,10 @@ fn read_one(
     unreadable: Unreadable,
     numbers: &mut Vec<u64>,
 ) -> Result<usize, String> {
-    let (mut pieces, mut layout) = (Pieces { source: BufReader::new(source), mark: None }, None);
+    let (mut pieces, mut layout) = (Pieces::new(source), None);
     let (before, mut lines_before, mut skipped) = (numbers.len(), 0, 0);
     let mut first_fault = None;
-    while let Some(text) = pieces.next().map_err(|error| error.to_string())? {
+    while let Some(text) = pieces.next_text().map_err(|error| error.to_string())? {
         let mut lines = lines::lines(&text);
         if layout.is_none() && !lines.is_empty() {
             layout = Some(layout_of(&mut lines, reader)?);
@@ -164,53 +163,6 @@ fn layout_of(lines: &mut Vec<Line>, reader: &Reader) -> Result<Layout, String> {
     caller_files::columns_of_callers(lines, &titles).map(Layout::Whole)
 }
 
-/// A text file in pieces that end with a line.
-struct Pieces<R> {
-    source: BufReader<R>,
-    /// The byte order mark of UTF-16, which each piece needs. `None` before the first piece.
-    mark: Option<Vec<u8>>,
-}
-
-impl<R: Read> Pieces<R> {
-    fn next(&mut self) -> io::Result<Option<String>> {
-        let mut bytes = self.mark.clone().unwrap_or_default();
-        if (&mut self.source).take(PIECE_BYTES).read_to_end(&mut bytes)? == 0 {
-            return Ok(None);
-        }
-        if self.mark.is_none()
-            && [&b"PK\x03\x04"[..], b"\x1f\x8b"].iter().any(|magic| bytes.starts_with(magic))
-        {
-            return Err(io::Error::other(
-                "it is packed, or a spreadsheet: unpack it, or save it as CSV",
-            ));
-        }
-        let is_wide = |start: &&[u8]| [[0xff, 0xfe], [0xfe, 0xff]].iter().any(|mark| start == mark);
-        let mark = self
-            .mark
-            .get_or_insert_with(|| bytes.get(..2).filter(is_wide).unwrap_or_default().to_vec());
-        let line_end = |sign: u8| match mark.as_slice() {
-            [0xff, _] => vec![sign, 0],
-            [0xfe, _] => vec![0, sign],
-            _ => vec![sign],
-        };
-        let (line_feed, carriage_return) = (line_end(b'\n'), line_end(b'\r'));
-        let longest = bytes.len() + LINE_BYTES_MAX as usize;
-        // Old Macs end their lines with a carriage return alone.
-        while !bytes.ends_with(&line_feed)
-            && (!bytes.ends_with(&carriage_return)
-                || self.source.fill_buf()?.starts_with(&line_feed[..1]))
-            && (&mut self.source).take(line_feed.len() as u64).read_to_end(&mut bytes)? > 0
-        {
-            if bytes.len() > longest {
-                return Err(io::Error::other(format!(
-                    "a line has more than {LINE_BYTES_MAX} bytes"
-                )));
-            }
-        }
-        lines::decode(&bytes).map(Some)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use tandem_numbers::Plan;
@@ -238,27 +190,6 @@ mod tests {
                 Ok(vec![12_025_550_143, 12_025_550_144]),
                 "{text}"
             );
-        }
-    }
-
-    // Goal: no number is lost or torn where one piece ends, in any encoding and with any line end.
-    #[test]
-    fn pieces_end_with_lines() {
-        let count = 50_000;
-        for end in ["\n", "\r\n", "\r"] {
-            let text: String =
-                (0..count).map(|at| format!("+4930{}{end}", 23_100_000 + at)).collect();
-            let wide: Vec<u8> = [0xfeff]
-                .into_iter()
-                .chain(text.encode_utf16())
-                .flat_map(u16::to_le_bytes)
-                .collect();
-            for bytes in [text.as_bytes(), &wide] {
-                let mut pieces = Pieces { source: BufReader::new(bytes), mark: None };
-                let all: Vec<String> = std::iter::from_fn(|| pieces.next().unwrap()).collect();
-                assert!(all.len() > 1 && all.iter().all(|piece| piece.ends_with('\n')));
-                assert!(all.concat() == text.replace(end, "\n"));
-            }
         }
     }
 

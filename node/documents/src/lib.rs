@@ -4,5 +4,7 @@
 
 pub mod calendar;
 pub mod center_config;
+pub mod leads;
 pub mod lines;
+pub mod pieces;
 pub mod planning;

@@ -22,7 +22,7 @@ const SEPARATORS: [char; 4] = [';', '\t', ',', '|'];
 /// Lines that tell which of them a file uses.
 const SAMPLE_LINES: usize = 200;
 /// Lines over which one quoted cell may go on: an address, a note.
-const CELL_LINES_MAX: usize = 20;
+pub(crate) const CELL_LINES_MAX: usize = 20;
 /// A line of a list or spreadsheet.
 /// At the limit: refused.
 const LINE_BYTES_MAX: usize = 1024 * 1024;
@@ -171,7 +171,7 @@ pub fn guarded(cell: String) -> String {
 }
 
 /// The sign that divides most lines; one within a quoted cell or a comment divides none.
-fn separator(lines: &[&str], is_skipped: fn(&str) -> bool) -> Option<char> {
+pub(crate) fn separator(lines: &[&str], is_skipped: fn(&str) -> bool) -> Option<char> {
     let sample = lines.iter().filter(|line| !is_skipped(line)).take(SAMPLE_LINES);
     let divides = |sign: &char| {
         let is_divided = |line: &&&str| {
@@ -184,7 +184,7 @@ fn separator(lines: &[&str], is_skipped: fn(&str) -> bool) -> Option<char> {
 }
 
 /// The cells of the row that begins with the first of these lines, and how many lines it takes.
-fn row(lines: &[&str], separator: char) -> (Vec<String>, usize) {
+pub(crate) fn row(lines: &[&str], separator: char) -> (Vec<String>, usize) {
     let whole = |taken: usize| Some((cells(&lines.get(..taken)?.join(" "), separator)?, taken));
     // A quotation mark that nothing closes is a letter.
     (1..=CELL_LINES_MAX).find_map(whole).unwrap_or_else(|| {

@@ -6,6 +6,7 @@ use tandem_cluster::{
     access::{AccessCommand, AccessRejection},
     audit::{Note, Thing, Verdict},
     calls::conversation::Refusal,
+    campaigns::CampaignRejection,
     command::{Command, Outcome, Rejection, Reply},
     drills::DrillRejection,
     ids::TenantId,
@@ -179,6 +180,13 @@ fn code_of(rejection: &Rejection) -> Code {
             | AccessRejection::AgentMustNotBeLent(_)
             | AccessRejection::HostMustBeAllowed(_) => Code::PermissionDenied,
         },
+        Rejection::Campaign(rule) => match rule {
+            CampaignRejection::LeadsMustBeKnown => Code::Aborted,
+            CampaignRejection::CampaignMustRest(_)
+            | CampaignRejection::CampaignMustBeFinished(_)
+            | CampaignRejection::LeadMustBePreviewed
+            | CampaignRejection::LeadMustBeOnTheLine => Code::FailedPrecondition,
+        },
         Rejection::Drill(rule) => match rule {
             DrillRejection::ScheduleMustExist(_) => Code::NotFound,
             DrillRejection::StepMustFit(_) => Code::InvalidArgument,
@@ -298,6 +306,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
         | Rule::PhoneMustExist(..)
         | Rule::FlowMustExist(..)
         | Rule::TeamMustExist(..)
+        | Rule::CampaignMustExist(..)
         | Rule::ListMustExist(..) => Code::NotFound,
         Rule::OutOfRange { .. }
         | Rule::BadRequirement(..)

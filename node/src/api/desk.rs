@@ -299,6 +299,7 @@ impl Api {
                 .map(|contact| self.desk_contact(view, contact))
                 .collect(),
             queues: queues.map(|queue| desk_queue(view, queue)).collect(),
+            lead: self.desk_lead(view, row),
             ..<_>::default()
         })
     }

@@ -7,6 +7,7 @@
 pub(crate) mod access;
 mod alerts;
 mod batch;
+mod campaigns;
 mod center;
 mod change;
 pub mod cluster;

@@ -154,6 +154,7 @@ fn play(play: &Play) -> wire::Play {
             Piece::Pause { ms } => To::PauseMs(*ms),
             Piece::Beep => To::Beep(wire::PlainBeep {}),
             Piece::Record { ms } => To::RecordMs(*ms),
+            Piece::Greeting { ms } => To::GreetingMs(*ms),
         }),
     };
     let (then, music) = match &play.then {

@@ -31,6 +31,7 @@ pub const CONSOLE: Parts = &[
     ("alerts", "1,000 alert rules in the same center"),
     ("history", "the size of 400 days of figures, and the time and memory of reports"),
     ("planning", "forecasts and lost sites for 1,000 queues, and what they cost a decision"),
+    ("leads", "the time and the memory of importing one million leads, and ten million"),
 ];
 
 /// What metrics and traces cost.

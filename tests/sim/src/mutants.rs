@@ -36,6 +36,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Alone => crate::plan::alone::FIRST_SEED,
         Room::Merge => crate::plan::swarm::FIRST_SEED,
         Room::Parties => crate::plan::parties::FIRST_SEED,
+        Room::Campaigns => crate::plan::campaigns::FIRST_SEED,
         Room::Lines => crate::plan::browsers::FIRST_SEED,
         _ => 0,
     };

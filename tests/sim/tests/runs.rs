@@ -2,8 +2,8 @@
 //! some judge must catch.
 
 use tandem_sim::plan::{
-    Plan, Report, alone, browsers, calling, conversations, drills, emergency, encryption, flows,
-    oversight, parties, run, shrink, swarm, teams, trunks,
+    Plan, Report, alone, browsers, calling, campaigns, conversations, drills, emergency,
+    encryption, flows, oversight, parties, run, shrink, swarm, teams, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -225,6 +225,15 @@ fn seeds_with_parties() {
     }
 }
 
+// Goal: campaigns lose no lead, and keep their rules and their limit (K1, K2, S4); and they do dial ahead and abandon calls.
+#[test]
+fn seeds_with_campaigns() {
+    let reached = play(campaigns::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    for what in ["dialled-ahead", "abandoned", "unknown", "machine", "played", "opt-out"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+}
+
 // Goal: the faults that these seeds have found between two features do not come back.
 #[test]
 fn seeds_that_found_faults() {
@@ -303,6 +312,7 @@ fn a_few_seeds_of_each_kind() {
         teams::FIRST_SEED,
         browsers::FIRST_SEED,
         parties::FIRST_SEED,
+        campaigns::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }

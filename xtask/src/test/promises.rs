@@ -27,6 +27,7 @@ const PROMISES: &[(&str, &str)] = &[
     ("[Drills]", "drills::passing::observing_test_calls_and_schedules"),
     ("[A console]", "console::the_console_outlives_its_node"),
     ("[Moving load]", "history::plans_go_by_calendars"),
+    ("[Campaigns]", "conversations::campaigns::a_carrier_counts_a_campaign"),
     ("[Forecasts]", "planning::a_planner_loses_a_site"),
     ("**Administration**", "documents::files_are_planned_applied_and_taken_back"),
     ("[Users and roles]", "access::people::a_user_signs_in"),

@@ -236,6 +236,18 @@ impl Core {
             emergency.add_to(invite);
         }
         leg.offer_attended_transfer(&mut invite.headers);
+        if leg.view.as_ref().is_some_and(|view| view.sip.asks_to_answer) {
+            invite.headers.push(
+                HeaderName::Other(SipText::from_static("Answer-Mode")),
+                SipText::from_static("Auto"),
+            );
+            // Many phones know only this older way to ask.
+            if let Ok(value) =
+                SipText::copy_of(&format!("<sip:{}>;answer-after=0", self.settings.realm))
+            {
+                invite.headers.push(HeaderName::CallInfo, value);
+            }
+        }
         let Some(shown) = leg.view.as_ref().and_then(|view| view.sip.shown.as_ref()) else {
             return;
         };

@@ -14,13 +14,8 @@ use tandem_sip::{
     transaction::{ClientTx, Hop},
 };
 
-use super::{Heard, Kind, Leg, PhoneAt, Stage, TimerKind, admission::leg_transport, ring::hop_of};
-use crate::{
-    core::Core,
-    derive,
-    io::Now,
-    limits::{OFFERS_MAX, PHONE_REACTS_WITHIN},
-};
+use super::{Heard, Kind, Leg, PhoneAt, Stage, admission::leg_transport, ring::hop_of};
+use crate::{core::Core, derive, io::Now, limits::OFFERS_MAX};
 
 impl Leg {
     /// The phone of which this Contact is a flow.
@@ -142,7 +137,7 @@ impl Core {
             Some(other) => other.heard = Heard::Nothing,
             None => invite.heard = Heard::Nothing,
         }
-        self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
+        self.expect_reaction(now, leg);
     }
 
     /// The Contacts of the phones that have not responded at all.

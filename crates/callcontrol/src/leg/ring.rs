@@ -7,7 +7,10 @@
 //! The ACK waits until the log has the phone's tag, which it usually has from the 180. If this node dies, a phone with
 //! an ACK stays in its call until another node sends a BYE with that tag. A phone without one hangs up by itself.
 
-use std::{net::SocketAddr, time::Duration};
+use std::{
+    net::SocketAddr,
+    time::{Duration, Instant},
+};
 
 use bytes::Bytes;
 use tandem_cluster::{
@@ -113,8 +116,16 @@ impl Core {
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
-                self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
+                self.expect_reaction(now, leg);
                 self.watch_trunk(now, leg);
+                // The time that earlier addresses have taken was no ring.
+                if leg.shortest_ring().is_some() {
+                    self.set_timer(
+                        leg.id,
+                        TimerKind::Ring,
+                        now.instant + Duration::from_millis(ring.ring.0),
+                    );
+                }
                 leg.sip_mut().stated = leg.media.local.clone();
                 let (others, spare_flows) = self.invite_others(now, leg, &whole);
                 leg.stage = Stage::Inviting(Box::new(Invite {
@@ -203,7 +214,7 @@ impl Core {
     pub(crate) fn phone_responds(&mut self, now: Now, leg: &mut Leg, response: &Response) {
         let status = response.status;
         if status.is_provisional() {
-            self.phone_rings(leg, response);
+            self.phone_rings(now, leg, response);
             self.take_progress(now, leg, response);
         } else if status.is_success() {
             self.phone_answers(now, leg, response);
@@ -212,7 +223,7 @@ impl Core {
         }
     }
 
-    fn phone_rings(&mut self, leg: &mut Leg, response: &Response) {
+    fn phone_rings(&mut self, now: Now, leg: &mut Leg, response: &Response) {
         let (Stage::Inviting(invite) | Stage::Ending(Ending::Cancelling(invite))) = &mut leg.stage
         else {
             return;
@@ -225,9 +236,21 @@ impl Core {
         let cseqs = cseqs_after(invite.request.cseq.number);
         if let Ok(early) = Dialog::uac(&invite.request, response, cseqs, Security::Plain) {
             invite.rang = Some(early);
+            let sent = invite.sent;
             if matches!(leg.stage, Stage::Inviting(_)) {
+                self.keep_shortest_ring(now, leg, sent);
                 self.tell(leg, Fact::Ringing);
             }
+        }
+    }
+
+    /// A network can take many seconds before a lead's phone rings, and those are no ring.
+    fn keep_shortest_ring(&mut self, now: Now, leg: &Leg, sent: Instant) {
+        if let Some(shortest) = leg.shortest_ring()
+            && let Some(Goal::Ring(ring)) = leg.view.as_ref().map(|view| &view.goal)
+        {
+            let due = sent + Duration::from_millis(ring.ring.0);
+            self.set_timer(leg.id, TimerKind::Ring, due.max(now.instant + shortest));
         }
     }
 
@@ -377,8 +400,11 @@ impl Core {
             self.offer_otherwise(leg.id);
         }
         // Telephone networks say 408 and 480 when nobody has answered (RFC 3398 section 8.2.6.1).
-        let is_placed =
-            !leg.is_internal() && leg.view.as_ref().is_some_and(|view| view.sip.is_placed);
+        let is_placed = !leg.is_internal()
+            && leg
+                .view
+                .as_ref()
+                .is_some_and(|view| view.sip.is_placed || view.sip.shortest_ring.is_some());
         if is_placed
             && invite.cancel.is_none()
             && matches!(status, Some(404 | 410 | 484 | 485 | 604))
@@ -414,6 +440,13 @@ impl Core {
         leg.stage = Stage::Over;
         self.release_media(leg);
         self.tell(leg, Fact::Failed(DeclineCause::NodeFailed));
+    }
+
+    /// A call to a lead waits for a slow carrier, which would otherwise ring them for a moment before our CANCEL.
+    pub(crate) fn expect_reaction(&mut self, now: Now, leg: &Leg) {
+        if leg.shortest_ring().is_none() {
+            self.set_timer(leg.id, TimerKind::Unheard, now.instant + PHONE_REACTS_WITHIN);
+        }
     }
 
     /// Gives up on a phone that has not responded at all. A reachable phone responds at once. The agents of a
@@ -590,4 +623,10 @@ pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
     let is_itself = |at: &SocketAddr| at.ip().to_canonical() == leg.sip().peer.ip().to_canonical();
     let hop = Hop { reconnect: address_of(&contact).filter(is_itself), ..hop };
     if leg.kind.is_a_phones() { core.speakers.only_to(&contact, hop) } else { hop }
+}
+
+impl Leg {
+    fn shortest_ring(&self) -> Option<Duration> {
+        Some(Duration::from_millis(self.view.as_ref()?.sip.shortest_ring?.0))
+    }
 }

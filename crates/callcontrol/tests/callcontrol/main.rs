@@ -9,6 +9,7 @@ mod browsers;
 mod callbacks;
 mod calling_out;
 mod calls;
+mod campaigns;
 mod changes;
 mod connections;
 mod conversations;

@@ -129,7 +129,7 @@ impl Bounds {
                 Err(AccessRejection::AgentMustNotBeLent(name.clone()))
             }
             Kind::Flow => hosts_in(after).try_for_each(|host| self.check_host(host)),
-            Kind::Calendar | Kind::Queue | Kind::Phone | Kind::Team => Ok(()),
+            Kind::Calendar | Kind::Queue | Kind::Phone | Kind::Team | Kind::Campaign => Ok(()),
         }
     }
 

@@ -7,7 +7,7 @@ use tandem_routing::{
     encode,
     entity::{AgentInterval, QueueInterval, SiteInterval},
     limits::{INTERVAL_MS, INTERVALS_KEPT_MS},
-    name::Name,
+    name::{CallerNumber, Name},
     table::{RowChange, TableTag, Was, row_key, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
 };
@@ -68,6 +68,11 @@ pub enum Past {
     OfferedIn(Option<Name>),
     /// The majority has ended an outside call that may go on at the site.
     OutsideCall,
+    /// A person wants no further calls of this tenant's campaigns.
+    OptedOut {
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+    },
 }
 
 /// The sums of one queue, site, agent or number. It goes by its name, as the history does.
@@ -323,6 +328,7 @@ impl Machine {
             Past::Consultation(noted) => self.take_figures(site, None, noted.figure().as_slice()),
             Past::Recorded(day) => self.count_recorded(day.clone()),
             Past::SignedOut(session) => self.remove_token(*session),
+            Past::OptedOut { tenant, numbers } => self.opt_out(*tenant, numbers),
         }
         Ok(())
     }

@@ -25,6 +25,7 @@ use crate::{
         leg::{EndCause, Leg, LegRole, Owner},
         phone::PhoneCommand,
     },
+    campaigns::{CampaignCommand, Decision},
     command::{Command, Envelope, LegEnd, LegFact, Rejection},
     history::HistoryCommand,
     ids::{ContactId, GroupId, LegId, NodeId, Ordinal, SiteId, TenantId},
@@ -539,6 +540,14 @@ fn can_be_merged(command: &Command) -> bool {
             | OutgoingCommand::CallerIsRegistered(_)
             | OutgoingCommand::Register { .. } => false,
         },
+        Command::Campaign(command) => match **command {
+            CampaignCommand::Decide { decision, .. } => decision == Decision::Machine,
+            CampaignCommand::OptOut { .. } => true,
+            CampaignCommand::AddLeads { .. }
+            | CampaignCommand::Switch { .. }
+            | CampaignCommand::Remove { .. }
+            | CampaignCommand::Dial(_) => false,
+        },
         // The site judges the rules for its own supervisors, and the merge drops its alerts.
         Command::Alert(command) => match **command {
             AlertCommand::Judge(_) => true,
@@ -647,6 +656,7 @@ fn can_queue_command_be_merged(command: &QueueCommand) -> bool {
         | QueueCommand::RemovePhone { .. }
         | QueueCommand::RemoveFlow { .. }
         | QueueCommand::RemoveTeam { .. }
+        | QueueCommand::RemoveCampaign { .. }
         | QueueCommand::SetWall { .. } => false,
     }
 }

@@ -24,6 +24,7 @@ impl Machine {
             next += 1;
             match event {
                 Event::OfferMade { offer, contact, agent } => {
+                    self.prefer_answered_lead(offer, agent, events);
                     self.open_agent_leg(offer, contact, agent, events);
                 }
                 Event::OfferEnded { offer, how, .. } => self.close_offer(offer, how),

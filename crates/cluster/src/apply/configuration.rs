@@ -51,6 +51,7 @@ impl Machine {
         apply.changes.iter().for_each(|change| self.forget_removed_trunk(change));
         apply.changes.iter().for_each(|change| self.forget_removed_tenants_prompts(change));
         apply.changes.iter().for_each(|change| self.forget_removed_tenant(change));
+        apply.changes.iter().for_each(|change| self.forget_removed_campaign(change));
         self.keep_document(current, apply.tenant, apply.before.as_ref());
         let version = current + 1;
         let made = Made::Whole {

@@ -23,6 +23,8 @@ impl Machine {
         let proposer = crate::calls::leg::Owner { node, epoch };
         command.check_version(self.header().machine_version)?;
         self.check_allowed_alone(command)?;
+        self.check_removed_campaigns(command)?;
+        self.note_for_attempt(proposer, command, envelope.age);
         match command {
             Command::Initialise { cluster, machine_version } => {
                 self.initialise(*cluster, *machine_version)
@@ -109,6 +111,7 @@ impl Machine {
             Command::Alert(command) => self.alert_command(command),
             Command::SavedReport(command) => self.saved_report_command(command),
             Command::Planning { tenant, command } => self.planning_command(*tenant, command),
+            Command::Campaign(command) => self.campaign_command(command, events),
             Command::Reseal(all) => self.reseal(all),
             Command::Recording(command) => self.recording_command(node, command),
             Command::Supervise { contact, supervisor, ask } => {

@@ -169,7 +169,9 @@ impl Machine {
                 _ => LegPhase::Active,
             };
         });
-        if inviting && self.agent_is_on_the_line(contact, events) {
+        if inviting
+            && (self.agent_joins_attempt(id, events) || self.agent_is_on_the_line(contact, events))
+        {
             return Ok(Reply::Done);
         }
         let accept = QueueCommand::Accept { offer: answered.offer, contact };
@@ -226,6 +228,7 @@ impl Machine {
         if self.being_called_for(contact) == Some(offer) {
             // The agent has not taken the call that their click has made.
             self.queue.unreached(contact, Unreached::AgentGone, events);
+            self.agent_declines_attempt(contact, cause, events);
         } else if self.queue.offers().contains(&offer) {
             let decline = QueueCommand::Decline { offer, contact, cause };
             if let Err(rejection) = self.queue.apply(self.group, &decline, events) {

@@ -2,6 +2,7 @@
 
 mod bindings;
 mod briefing;
+mod campaigns;
 mod compose;
 mod conferences;
 mod configuration;

@@ -42,6 +42,7 @@ impl Machine {
         self.leave_site_to_its_admin(command);
         self.forget_removed_tenants_prompts(command);
         self.forget_removed_tenant(command);
+        self.forget_removed_campaign(command);
         if !goes_on {
             self.count_configured(command, &events[before..]);
         }
@@ -79,6 +80,7 @@ impl Machine {
                 Expiry::Sound(id) => self.expire_sound(*id),
                 Expiry::Pause(contact) => self.end_pause(*contact),
                 Expiry::Visit(contact) => self.visit_due(*contact, events),
+                Expiry::Attempt(id) => self.attempt_due(*id, events),
                 Expiry::Announcement(tenant) => self.tell_waiting_callers(*tenant),
             }
             self.index.expiries.remove(&(at, expiry));

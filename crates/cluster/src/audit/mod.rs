@@ -3,6 +3,7 @@
 //! The record is made while the command is applied, so it exists exactly if the change does, and is the same on every
 //! node. Records are rows of the history. They hold no caller's number and no secret.
 
+mod campaigns;
 mod planning;
 mod subject;
 mod values;

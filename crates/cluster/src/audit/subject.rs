@@ -353,6 +353,7 @@ impl Machine {
                 }
                 SavedReportCommand::NoteSending { .. } => return (TenantId::CLUSTER, Vec::new()),
             },
+            Command::Campaign(command) => return super::campaigns::subjects(command),
             Command::Planning { tenant, command } => {
                 return (*tenant, self.planning_subject(*tenant, command).into_iter().collect());
             }
@@ -478,6 +479,7 @@ impl Machine {
             Asked::RemovePhone { phone, .. } => settings(Kind::Phone, phone),
             Asked::RemoveFlow { flow, .. } => settings(Kind::Flow, flow),
             Asked::RemoveTeam { team, .. } => settings(Kind::Team, team),
+            Asked::RemoveCampaign { campaign, .. } => settings(Kind::Campaign, campaign),
             Asked::RemoveSkill { tenant, skill, .. } => (*tenant, named("skill", skill, [])),
             Asked::ChangeList { tenant, change } => {
                 let count = |callers: usize| Value::Whole(callers as u64);

@@ -131,8 +131,11 @@ impl Machine {
         legs.into_iter().for_each(|leg| self.end_leg(leg, cause));
     }
 
-    /// Tells the owner to end a leg, unless it is ending already.
+    /// Tells the owner to end a leg, unless it is ending already, or a campaign must keep it for now.
     pub(crate) fn end_leg(&mut self, id: LegId, cause: EndCause) {
+        if self.is_kept_by_attempt(id) {
+            return;
+        }
         self.update_leg(id, |leg| {
             let from = match leg.phase {
                 LegPhase::Inviting => EndingFrom::Inviting,

@@ -194,7 +194,7 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::RemoveTrunk { trunk } => format!("trunk {trunk} removed"),
         QueueCommand::RemovePhone { phone, .. } => format!("phone {phone} removed"),
         QueueCommand::RemoveFlow { flow, .. } => format!("flow {flow} removed"),
- QueueCommand::RemoveTeam { team, .. } => format!("team {team} removed"),
+ QueueCommand::RemoveTeam { team, .. } => format!("team {team} removed"), QueueCommand::RemoveCampaign { campaign, .. } => format!("campaign {campaign} removed"),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -238,6 +238,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::RemovePhone { tenant, .. }
         | QueueCommand::RemoveFlow { tenant, .. }
         | QueueCommand::RemoveTeam { tenant, .. }
+        | QueueCommand::RemoveCampaign { tenant, .. }
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,

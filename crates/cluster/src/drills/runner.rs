@@ -274,6 +274,10 @@ impl Runner {
                 }
             }
             Stage::Baseline { until_ms } if now_ms < until_ms => self.watch(),
+            // Campaigns have stopped dialling, and a fault would abandon the calls that still ring.
+            Stage::Baseline { .. } if self.is_caused() && sight.replica.has_ringing_attempts() => {
+                self.watch()
+            }
             Stage::Baseline { .. } => {
                 Stage::Leader { until_ms: now_ms + self.step.targets.recovery.0 }
             }

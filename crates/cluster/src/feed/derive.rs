@@ -623,6 +623,9 @@ impl<'a> Noting<'a> {
             QueueCommand::RemovePhone { tenant, phone } => (*tenant, Thing::Phone, phone),
             QueueCommand::RemoveFlow { tenant, flow } => (*tenant, Thing::Flow, flow),
             QueueCommand::RemoveTeam { tenant, team } => (*tenant, Thing::Team, team),
+            QueueCommand::RemoveCampaign { tenant, campaign } => {
+                (*tenant, Thing::Campaign, campaign)
+            }
             QueueCommand::ChangeSettings { tenant, spec } => {
                 (spec.kind.owner(*tenant), spec.kind.into(), &spec.name)
             }

@@ -346,6 +346,13 @@ pub enum What {
         alert: Box<Alert>,
         lasted: Millis,
     },
+    /// A lead has had a call, or was closed without one. `contact` is that of its conversation.
+    AttemptEnded {
+        campaign: Name,
+        lead: crate::campaigns::lead::LeadId,
+        result: crate::campaigns::attempt::AttemptResult,
+        contact: Option<ContactId>,
+    },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.
@@ -411,6 +418,7 @@ pub enum Thing {
     Phone,
     Flow,
     Team,
+    Campaign,
 }
 
 impl What {
@@ -418,6 +426,7 @@ impl What {
     #[must_use]
     pub fn contact(&self) -> Option<ContactId> {
         match self {
+            Self::AttemptEnded { contact, .. } => *contact,
             Self::ContactEntered { contact, .. }
             | Self::ContactOverflowed { contact, .. }
             | Self::ContactMoved { contact, .. }
@@ -481,6 +490,7 @@ impl From<Kind> for Thing {
             Kind::Phone => Self::Phone,
             Kind::Flow => Self::Flow,
             Kind::Team => Self::Team,
+            Kind::Campaign => Self::Campaign,
         }
     }
 }

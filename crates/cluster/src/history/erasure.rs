@@ -156,6 +156,7 @@ impl Machine {
         }
         self.queue.erase_in_tables(tenant, spellings);
         self.erase_in_tables(tenant, spellings);
+        self.outdate_readings();
         let (id, spellings) = (self.queue.counters().ordinal, spellings.to_vec());
         self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });
         Ok(())

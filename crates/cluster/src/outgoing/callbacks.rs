@@ -203,6 +203,9 @@ impl Machine {
                 _ => LegPhase::Active,
             };
         });
+        if waited_for && self.is_dialled_ahead(leg) {
+            return Ok(Reply::Done);
+        }
         if waited_for && self.queue.reached(leg.contact, events) {
             self.follow_early_hold(leg.contact);
             return Ok(Reply::Done);

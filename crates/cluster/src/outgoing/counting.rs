@@ -73,14 +73,7 @@ impl Machine {
         });
         self.tell_feed(tenant, What::OutgoingEnded { contact, about: about.clone(), talk });
         let sums = match about.kind {
-            CallKind::Outside => {
-                self.update_usage(tenant, None, |row| *row.results.entry(result).or_default() += 1);
-                OutgoingSums {
-                    results: CallResult::ALL.map(|it| u64::from(it == result)),
-                    talk,
-                    ..<_>::default()
-                }
-            }
+            CallKind::Outside => self.count_outside_result(tenant, result, talk),
             CallKind::Internal => {
                 OutgoingSums { internal: 1, internal_talk: talk, ..<_>::default() }
             }
@@ -88,6 +81,21 @@ impl Machine {
             CallKind::Promised => return Some((about, None)),
         };
         Some((about, Some(sums)))
+    }
+
+    /// Counts a call to an outside number for its tenant, and returns its figures.
+    pub(crate) fn count_outside_result(
+        &mut self,
+        tenant: TenantId,
+        result: CallResult,
+        talk: Millis,
+    ) -> OutgoingSums {
+        self.update_usage(tenant, None, |row| *row.results.entry(result).or_default() += 1);
+        OutgoingSums {
+            results: CallResult::ALL.map(|known| u64::from(known == result)),
+            talk,
+            ..<_>::default()
+        }
     }
 
     pub(crate) fn count_outgoing(

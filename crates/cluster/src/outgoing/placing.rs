@@ -149,32 +149,57 @@ impl Machine {
         wanted: Option<Target>,
         events: &mut Vec<Event>,
     ) -> Result<(ContactId, OfferNumber), Refusal> {
-        let (tenant, contact) = (
-            placing.exit.tenant,
-            ContactId { group: self.group, ordinal: self.queue.counters().ordinal },
-        );
-        let queue =
-            self.queue.queues().get(&placing.queue).ok_or(Refusal::NoQueueToCallFor)?.name.clone();
-        let offer = self
-            .queue
-            .place_call(contact, (agent, placing.queue), placing.parties.clone(), events)
-            .map_err(Refusal::Queue)?;
+        let contact = ContactId { group: self.group, ordinal: self.queue.counters().ordinal };
         let kind = if matches!(placing.callee, Callee::Outside(_)) {
             CallKind::Outside
         } else {
             CallKind::Internal
         };
-        let about = About { kind, agent: self.name_for(tenant, agent), queue, result: None };
-        self.tell_feed(
-            tenant,
-            What::OutgoingBegun {
-                contact,
-                about: about.clone(),
-                caller: placing.parties.caller.clone(),
-            },
-        );
-        self.outgoing.insert(Outgoing { contact, tenant, about, wanted });
+        let offer = self.place_as(
+            (contact, kind),
+            (agent, placing.queue),
+            placing.parties.clone(),
+            events,
+        )?;
+        self.outgoing.update(&contact, |row| row.wanted = wanted);
         Ok((contact, offer))
+    }
+
+    fn place_as(
+        &mut self,
+        (contact, kind): (ContactId, CallKind),
+        (agent, queue): (AgentId, QueueId),
+        parties: Parties,
+        events: &mut Vec<Event>,
+    ) -> Result<OfferNumber, Refusal> {
+        let row = self.queue.queues().get(&queue).ok_or(Refusal::NoQueueToCallFor)?;
+        let (tenant, name, caller) = (row.tenant, row.name.clone(), parties.caller.clone());
+        let offer = self
+            .queue
+            .place_call(contact, (agent, queue), parties, events)
+            .map_err(Refusal::Queue)?;
+        let about = About { kind, agent: self.name_for(tenant, agent), queue: name, result: None };
+        self.tell_feed(tenant, What::OutgoingBegun { contact, about: about.clone(), caller });
+        self.outgoing.insert(Outgoing { contact, tenant, about, wanted: None });
+        Ok(offer)
+    }
+
+    /// Gives an agent a campaign's call as one of their own, and rings their phone.
+    pub(crate) fn ring_for_lead(
+        &mut self,
+        contact: ContactId,
+        (agent, queue): (AgentId, QueueId),
+        parties: Parties,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Refusal> {
+        let row = self.queue.agents().get(&agent).ok_or(Refusal::UnknownTarget)?;
+        let invitation = self.invitation(row, parties.caller.clone(), parties.called.clone());
+        let invitation =
+            invitation.ok_or_else(|| Refusal::ColleagueHasNoPhone(row.name.clone()))?;
+        let tenant = self.queue.queues().get(&queue).ok_or(Refusal::NoQueueToCallFor)?.tenant;
+        let offer = self.place_as((contact, CallKind::Outside), (agent, queue), parties, events)?;
+        self.ring_agent(tenant, contact, LegRole::Agent { agent, offer }, invitation);
+        Ok(())
     }
 
     /// An agent without a call has dialled.

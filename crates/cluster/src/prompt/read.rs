@@ -51,7 +51,14 @@ impl Machine {
     /// True when the name is stored in some language, or is in the first set.
     #[must_use]
     pub fn has_prompt(&self, tenant: TenantId, name: &str) -> bool {
-        self.versions(tenant, name).next().is_some() || first_set::named(name).next().is_some()
+        self.versions(tenant, name).next().is_some() || self.is_of_first_set(name)
+    }
+
+    /// Nodes of an earlier release lack the prompts of campaigns, and must decide alike.
+    pub(crate) fn is_of_first_set(&self, name: &str) -> bool {
+        let is_known = !name.starts_with("campaign-")
+            || self.header().machine_version >= tandem_routing::versions::CAMPAIGNS_SINCE;
+        is_known && first_set::named(name).next().is_some()
     }
 
     /// The languages in which the tenant has stored this name.

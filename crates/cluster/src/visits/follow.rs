@@ -117,6 +117,9 @@ impl Machine {
             (VisitEvent::Key(key), _) if self.decline_key(&visit) == Some(*key) => {
                 self.decline_by_key(&mut visit, *key)
             }
+            (VisitEvent::Key(key), _) if self.opt_out_key(&visit) == Some(*key) => {
+                self.opt_out_by_key(&mut visit, *key)
+            }
             (VisitEvent::Key(key), VisitState::Flow) => {
                 self.walk_on(&mut visit, Input::Key(*key), events)
             }
@@ -173,6 +176,7 @@ impl Machine {
             VisitState::Notice => self.notice_is_over(visit),
             VisitState::Waiting(_) if was_notice => self.notice_is_over(visit),
             VisitState::Announcement => self.follow_number(visit, events),
+            VisitState::Greeting(ref what) => self.greeting_is_over(visit, &what.clone(), events),
             VisitState::Flow => self.walk_on(visit, Input::Played, events),
             VisitState::Waiting(_) => self.wait_on(visit),
             VisitState::Voicemail(_) => self.finish_voicemail(visit, events),
@@ -317,7 +321,9 @@ impl Machine {
         };
         let end_ms = match speech.end {
             SpeechEnd::GoesOn => 0,
-            SpeechEnd::Pause { ms } | SpeechEnd::Record { ms } => u64::from(ms),
+            SpeechEnd::Pause { ms } | SpeechEnd::Record { ms } | SpeechEnd::Greeting { ms } => {
+                u64::from(ms)
+            }
         };
         let longest_ms = speech.phrases.iter().map(length_ms).sum::<u64>() + end_ms;
         visit.until = Some(self.now() + Millis(longest_ms + VISIT_BACKSTOP_MS));

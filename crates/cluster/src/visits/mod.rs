@@ -6,6 +6,7 @@
 
 pub(crate) mod aside;
 mod behind;
+mod called;
 mod direct;
 mod flow;
 mod follow;
@@ -34,6 +35,8 @@ use tandem_routing::{
     time::{ClusterTime, Millis},
 };
 
+pub(crate) use self::called::Called;
+pub use self::called::ToHear;
 pub use self::stored_message::{MessagePart, StoredMessage, StoredPart};
 use crate::{
     ids::{ContactId, GroupId, LegId, QueueId, TenantId},
@@ -106,6 +109,8 @@ pub enum VisitState {
     },
     /// Hears the notice of the recording to its end, while their agent waits.
     Notice,
+    /// A campaign has called them, and waits for the end of their greeting.
+    Greeting(ToHear),
 }
 
 /// What a waiting caller has been told, and when the next announcement is due.

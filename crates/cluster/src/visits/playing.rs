@@ -104,7 +104,7 @@ impl Machine {
             }
             (VisitState::Notice, _) => Listens::To(self.decline_key(visit).into_iter().collect()),
             _ if self.may_skip_greeting(visit) => Listens::To(vec!['#']),
-            _ => Listens::To(Vec::new()),
+            _ => Listens::To(self.opt_out_key(visit).into_iter().collect()),
         };
         let is_in_line = matches!(visit.state, VisitState::Waiting(_) | VisitState::Talking);
         let then = if is_in_line { self.music(visit, treatment) } else { Then::Silence };
@@ -170,6 +170,7 @@ impl Machine {
                 return (pieces, LEAD_MS);
             }
             SpeechEnd::Pause { ms } => pieces.push(Piece::Pause { ms }),
+            SpeechEnd::Greeting { ms } => pieces.push(Piece::Greeting { ms }),
             SpeechEnd::Record { ms } => pieces.extend([Piece::Beep, Piece::Record { ms }]),
         }
         (pieces, 0)

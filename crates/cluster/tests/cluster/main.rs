@@ -7,6 +7,7 @@ mod alerts;
 mod alone;
 mod bounds;
 mod callbacks;
+mod campaigns;
 mod common;
 mod configuration;
 mod conversations;

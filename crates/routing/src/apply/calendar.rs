@@ -95,7 +95,7 @@ impl State {
         name: &Name,
     ) -> Result<Reply, Rejection> {
         let id = self.calendar_id(tenant, name)?;
-        self.check_no_flow_names(tenant, crate::settings::Kind::Calendar, name)?;
+        self.check_nothing_names(tenant, crate::settings::Kind::Calendar, name)?;
         let goes_by =
             |queue: &&Queue| queue.rules.hours.as_ref().is_some_and(|hours| hours.calendar == id);
         let users = self.queues.iter().filter(goes_by);

@@ -236,17 +236,19 @@ impl State {
         if let Some(user) = self.user_of_flow(tenant, name) {
             return Err(Rejection::MustNotBeNamed { named: (Kind::Flow, name.clone()), user });
         }
+        self.check_no_campaign_names(tenant, Kind::Flow, name)?;
         self.drop_extras(Kind::Flow, tenant, name.clone());
         Ok(Reply::Done)
     }
 
-    /// Refuses the removal of a queue or calendar that a flow names.
-    pub(super) fn check_no_flow_names(
+    /// Refuses the removal of a queue or calendar that a flow or a campaign names.
+    pub(super) fn check_nothing_names(
         &self,
         tenant: TenantId,
         kind: Kind,
         name: &Name,
     ) -> Result<(), Rejection> {
+        self.check_no_campaign_names(tenant, kind, name)?;
         let names = |action: &Action| match action {
             Action::Hours(calendar) => kind == Kind::Calendar && calendar == name.as_str(),
             other => kind == Kind::Queue && other.queue() == Some(name.as_str()),

@@ -21,6 +21,8 @@ pub enum Listening {
     /// Their caller is at a site that is out of reach, and their phone has yet to be hung up.
     LostCall,
     Emergency,
+    /// They look at a lead, or are reserved for a campaign's call that rings.
+    Campaign,
 }
 
 impl Listening {
@@ -31,6 +33,7 @@ impl Listening {
             Self::InternalCall => "internal-call",
             Self::LostCall => "lost-call",
             Self::Emergency => "emergency-call",
+            Self::Campaign => "campaign",
         };
         NotReadyReason::Code(code.parse().expect("a valid name"))
     }

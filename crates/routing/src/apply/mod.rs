@@ -8,6 +8,7 @@ mod also;
 mod bind;
 mod calendar;
 mod callback;
+mod campaigns;
 mod config;
 mod contacts;
 mod flows;
@@ -170,6 +171,7 @@ impl State {
             Command::RemovePhone { tenant, phone } => self.remove_phone(*tenant, phone),
             Command::RemoveFlow { tenant, flow } => self.remove_flow(*tenant, flow),
             Command::RemoveTeam { tenant, team } => self.remove_team(*tenant, team),
+            Command::RemoveCampaign { tenant, campaign } => self.remove_campaign(*tenant, campaign),
         }
     }
 }

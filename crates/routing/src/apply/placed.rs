@@ -72,7 +72,12 @@ impl State {
         let Some(queue) = self.contacts.get(&id).and_then(|row| self.queues.get(&row.queue)) else {
             return;
         };
-        let backstop = self.counters.now + queue.rules.callback.ring + Millis(OFFER_BACKSTOP_MS);
+        self.ring_for(id, queue.rules.callback.ring);
+    }
+
+    /// The same for another time than the queue's.
+    pub fn ring_for(&mut self, id: ContactId, ring: Millis) {
+        let backstop = self.counters.now + ring + Millis(OFFER_BACKSTOP_MS);
         self.update_contact(id, |row| {
             if let ContactState::Calling { until, .. } = &mut row.state {
                 *until = backstop;

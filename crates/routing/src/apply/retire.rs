@@ -36,7 +36,7 @@ impl State {
         name: &Name,
     ) -> Result<Reply, Rejection> {
         let queue = self.queue_to_use(tenant, name)?.id;
-        self.check_no_flow_names(tenant, Kind::Queue, name)?;
+        self.check_nothing_names(tenant, Kind::Queue, name)?;
         let contacts = if self.has_contacts(queue) {
             self.contacts.iter().filter(|contact| contact.queue == queue).count()
         } else {
@@ -71,7 +71,7 @@ impl State {
         to: &Target<Name>,
     ) -> Result<Reply, Rejection> {
         let queue = self.queue_to_use(tenant, name)?.id;
-        self.check_no_flow_names(tenant, Kind::Queue, name)?;
+        self.check_nothing_names(tenant, Kind::Queue, name)?;
         let to = match to {
             Target::Away => Target::Away,
             Target::Queue(other) => {

@@ -175,6 +175,7 @@ impl State {
                 self.put_phone(tenant, name, site)
             }
             Kind::Flow => self.admit_flow(tenant, name, after),
+            Kind::Campaign => self.admit_campaign(tenant, name, after),
             Kind::Team => self.admit_team(tenant, name, text(team::PARENT.key)),
             Kind::Queue | Kind::Number => self.admit_flows_named(tenant, after),
             Kind::Tenant | Kind::Site | Kind::Calendar => Ok(()),
@@ -245,7 +246,7 @@ fn commands(
     let before = before.unwrap_or(&nothing);
     Some(match kind {
         Kind::Calendar => return None,
-        Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team => Vec::new(),
+        Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team | Kind::Campaign => Vec::new(),
         Kind::Tenant => {
             let TenantEntry { name, quotas, .. } = Entry::of_values(after)?;
             vec![Command::PutTenant { name, quotas }]

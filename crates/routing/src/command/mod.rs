@@ -246,6 +246,8 @@ pub enum Command {
     SetWall { utc: UtcMillis },
     /// Removes a team that nobody is part of. [`Command::ChangeSettings`] creates one.
     RemoveTeam { tenant: TenantId, team: Name },
+    /// Removes the settings of a campaign.
+    RemoveCampaign { tenant: TenantId, campaign: Name },
 }
 
 impl Command {
@@ -298,6 +300,7 @@ impl Command {
             Self::RemoveFlow { .. } => FLOWS_SINCE,
             Self::SetWall { .. } => WALL_CLOCK_SINCE,
             Self::RemoveTeam { .. } => TEAMS_SINCE,
+            Self::RemoveCampaign { .. } => crate::versions::CAMPAIGNS_SINCE,
         }
     }
 }

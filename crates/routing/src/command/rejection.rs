@@ -210,6 +210,8 @@ pub enum Rejection {
     TeamMustExist(Name),
     #[error("team {0} would be part of itself; choose a parent that is not below it")]
     TeamMustNotBePartOfItself(Name),
+    #[error("there is no campaign {0}; `tandem campaign list` shows the campaigns")]
+    CampaignMustExist(Name),
 }
 
 impl Rejection {

@@ -12,7 +12,9 @@ use crate::{
     flows::Treatment,
     ids::TenantId,
     name::Name,
-    settings::{Extras, Kind, Setting, agent, flow::flow_of, number, queue, team},
+    settings::{
+        Extras, Kind, Setting, agent, campaign::CampaignRules, flow::flow_of, number, queue, team,
+    },
     trunk::Trunk,
 };
 
@@ -32,6 +34,7 @@ pub(crate) struct ExtrasIndex {
     pub(crate) queues_with_decline_key: BTreeSet<(TenantId, Name)>,
     /// The agents whose minutes of outside calls are limited.
     pub(crate) agents_with_minutes: BTreeSet<(TenantId, Name)>,
+    pub(crate) campaigns: BTreeMap<(TenantId, Name), Arc<CampaignRules>>,
     /// Each team, with its parent.
     pub(crate) teams: BTreeMap<(TenantId, Name), Option<Name>>,
     /// The tenant and the name of a team, and an agent or a team that is part of it, or an agent who supervises it.
@@ -53,6 +56,9 @@ impl ExtrasIndex {
                 self.flows.insert(key, flow.into());
             }
             Kind::Team => _ = self.teams.insert(key, row.team()),
+            Kind::Campaign => self
+                .campaigns
+                .extend(CampaignRules::of(&row.values).map(|rules| (key, rules.into()))),
             Kind::Number => {
                 self.numbers_by_flow.extend(named_by_number(row, &number::FLOW));
                 self.direct_numbers.extend(named_by_number(row, &number::DIRECT));
@@ -91,6 +97,7 @@ impl ExtrasIndex {
                 }
             }
             Kind::Team => _ = self.teams.remove(&key),
+            Kind::Campaign => _ = self.campaigns.remove(&key),
             Kind::Agent => _ = self.agents_with_minutes.remove(&key),
             Kind::Queue => {
                 self.treatments.remove(&key);

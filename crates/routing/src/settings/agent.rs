@@ -113,6 +113,8 @@ settings! { AGENT:
     /// The teams to whose agents `may_supervise` lets this one listen. Each includes the teams below it.
     SUPERVISED_TEAMS = Setting::new("supervised_teams", List(&Name(Some(Kind::Team)), Order::Unique, SUPERVISED_TEAMS_MAX))
         .unset_means("all colleagues").option("supervised-team").since(SUPERVISED_TEAMS_SINCE);
+    /// Their SIP phone is asked to answer a campaign's calls by itself (RFC 5373). Predictive dialling needs this, or a browser.
+    AUTO_ANSWER = Setting::new("auto_answer", Shape::Flag).option("auto-answer").since(crate::versions::CAMPAIGNS_SINCE);
 }
 
 settings! { TIER_FIELDS:

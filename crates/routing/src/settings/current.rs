@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-    Setting, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, Value, Values,
+    AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
+    QueueEntry, Setting, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, Value, Values,
 };
 use crate::{
     command::{
@@ -71,6 +71,13 @@ impl State {
             Kind::Flow => {
                 let row = self.flow_named(tenant, name.as_str());
                 (row.map(|_| FlowEntry::of(self, tenant, name).values()), Rejection::FlowMustExist)
+            }
+            Kind::Campaign => {
+                let row = self.campaign_named(tenant, name);
+                (
+                    row.map(|_| CampaignEntry::of(self, tenant, name).values()),
+                    Rejection::CampaignMustExist,
+                )
             }
             Kind::Team => {
                 let entry = self.has_team(tenant, name).then(|| TeamEntry::of(self, tenant, name));
@@ -250,6 +257,14 @@ impl FlowEntry {
     #[must_use]
     pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
         Self { name: name.clone(), extras: state.extras_of(Kind::Flow, tenant, name) }
+    }
+}
+
+impl CampaignEntry {
+    /// What the state has under this name.
+    #[must_use]
+    pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
+        Self { name: name.clone(), extras: state.extras_of(Kind::Campaign, tenant, name) }
     }
 }
 

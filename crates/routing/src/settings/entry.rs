@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Kind, Value, Values, agent, center,
+    Kind, Value, Values, agent, campaign, center,
     definition::check_record,
     field::{Field, record, unnamed},
     flow, number, phone, queue, team, trunk,
@@ -115,6 +115,12 @@ pub struct TeamEntry {
     pub extras: Values,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CampaignEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
 impl TeamEntry {
     #[must_use]
     pub fn parent(&self) -> Option<Name> {
@@ -178,6 +184,11 @@ pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
         }
         Kind::Phone => PhoneEntry::checked(values)?.values(),
         Kind::Team => TeamEntry::checked(values)?.values(),
+        Kind::Campaign => {
+            let values = CampaignEntry::checked(values)?.values();
+            campaign::check(&values)?;
+            values
+        }
         Kind::Flow => {
             let values = FlowEntry::checked(values)?.values();
             flow::check(&values)?;
@@ -242,6 +253,9 @@ entry!(FlowEntry, Flow, name, Self { name: unnamed(), extras: Values::new() }, {
     flow::NAME => name;
 });
 
+entry!(CampaignEntry, Campaign, name, Self { name: unnamed(), extras: Values::new() }, {
+    campaign::NAME => name;
+});
 entry!(TeamEntry, Team, name, Self { name: unnamed(), extras: Values::new() }, {
     team::NAME => name;
 });

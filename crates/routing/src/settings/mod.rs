@@ -1,4 +1,4 @@
-//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows and teams, defined once.
+//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams and campaigns, defined once.
 //!
 //! A definition is a constant in [`queue`], [`agent`], [`number`], [`trunk`], [`phone`] or [`center`]. The keys of files, the API, the
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
@@ -18,6 +18,7 @@ macro_rules! settings {
 }
 
 pub mod agent;
+pub mod campaign;
 pub mod center;
 pub mod flow;
 pub mod number;
@@ -53,8 +54,8 @@ pub use self::{
     definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
     emergency::{EmergencyRoute, Regions},
     entry::{
-        AgentEntry, CalendarEntry, Entry, FlowEntry, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, NumberEntry, PhoneEntry,
+        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
     origins::{KeyKind, Widget},
@@ -67,7 +68,7 @@ pub use self::{
 use crate::{
     ids::TenantId,
     name::Name,
-    versions::{EXTRAS_SINCE, FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE},
+    versions::{CAMPAIGNS_SINCE, EXTRAS_SINCE, FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE},
 };
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
@@ -83,10 +84,11 @@ pub enum Kind {
     Phone,
     Flow,
     Team,
+    Campaign,
 }
 
 impl Kind {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Tenant,
         Self::Site,
         Self::Calendar,
@@ -97,6 +99,7 @@ impl Kind {
         Self::Phone,
         Self::Flow,
         Self::Team,
+        Self::Campaign,
     ];
 
     /// The machine version that can change its settings one by one.
@@ -113,6 +116,7 @@ impl Kind {
             Self::Trunk | Self::Phone => TELEPHONY_SINCE,
             Self::Flow => FLOWS_SINCE,
             Self::Team => TEAMS_SINCE,
+            Self::Campaign => CAMPAIGNS_SINCE,
         }
     }
 
@@ -130,6 +134,7 @@ impl Kind {
             Self::Phone => "phone",
             Self::Flow => "flow",
             Self::Team => "team",
+            Self::Campaign => "campaign",
         }
     }
 
@@ -147,6 +152,7 @@ impl Kind {
             Self::Phone => phone::PHONE,
             Self::Flow => flow::FLOW,
             Self::Team => team::TEAM,
+            Self::Campaign => campaign::CAMPAIGN,
         }
     }
 
@@ -167,7 +173,8 @@ impl Kind {
             | Self::Agent
             | Self::Phone
             | Self::Flow
-            | Self::Team => tenant,
+            | Self::Team
+            | Self::Campaign => tenant,
         }
     }
 }

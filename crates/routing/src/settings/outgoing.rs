@@ -39,6 +39,8 @@ pub enum CallCause {
     Callback,
     /// A step of a call flow.
     Flow,
+    /// A call to a lead.
+    Campaign,
 }
 
 /// For whom an outside number is to be called.
@@ -144,7 +146,7 @@ impl State {
             return Ok(Grant::Short { holder: holder.title() });
         }
         let needs_grant = match exit.cause {
-            CallCause::Agent | CallCause::Transfer => true,
+            CallCause::Agent | CallCause::Transfer | CallCause::Campaign => true,
             CallCause::Callback | CallCause::Flow => false,
         };
         if !text.starts_with('+') || text.starts_with("+0") {

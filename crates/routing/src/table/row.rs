@@ -206,6 +206,11 @@ pub enum TableTag {
     Mark = 133,
     Pattern = 134,
     Downtime = 135,
+    Campaign = 136,
+    Attempt = 137,
+    LastDial = 138,
+    /// Rows of the history, never of the state.
+    CampaignHistory = 139,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

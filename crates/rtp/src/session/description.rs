@@ -224,7 +224,9 @@ impl SessionDescription {
             return Err(DescriptionInvalid::PlayBesideSource);
         }
         let is_too_long = |piece: &Piece| match piece {
-            Piece::Pause { ms } | Piece::Record { ms } => *ms > PIECE_MS_MAX,
+            Piece::Pause { ms } | Piece::Record { ms } | Piece::Greeting { ms } => {
+                *ms > PIECE_MS_MAX
+            }
             Piece::Sound(_) | Piece::Beep => false,
         };
         if play.pieces.len() > PIECES_MAX

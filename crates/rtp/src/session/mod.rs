@@ -456,7 +456,7 @@ impl MediaSession {
         self.note_flow(now, from, sink);
         if let PayloadKind::Audio(codec) = kind {
             if let Some(player) = &mut self.player {
-                player.recorder.hear(now, codec, &packet);
+                player.hear(now, codec, &packet);
             }
             if let Some(oversight) = &mut self.oversight {
                 oversight.take_packet(now, Side::Said, codec, &packet);

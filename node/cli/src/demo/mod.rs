@@ -1,5 +1,6 @@
 //! `tandem demo`: three sites on loopback, with a busy center of test callers and agents.
 
+mod campaign;
 mod past;
 mod sites;
 mod staff;
@@ -157,6 +158,7 @@ async fn found(place: &Place, password: &str) -> Result<String> {
     for words in staff::patterns() {
         place.tandem(&Vec::from_iter(words.iter().map(String::as_str))).await?;
     }
+    campaign::found(place).await?;
     let session = session(place)?;
     for name in staff::agents().into_iter().map(|agent| agent.name).chain([SUPERVISOR.to_owned()]) {
         let request =
@@ -259,6 +261,7 @@ async fn keep_busy(
         .wait_for(WITHIN_MS, "an agent", |call| !call.media.senders.is_empty())
         .await?;
 
+    let _customers = campaign::start(place, &world).await?;
     let nodes: Vec<String> =
         (0..SITES.len()).map(|site| place.address(site, 1, API_PORT).to_string()).collect();
     let users: String =

@@ -7,8 +7,8 @@ use tandem_routing::{
     limits::TEAM_DEPTH_MAX,
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TeamEntry, TenantEntry, TrunkEntry,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
+        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry,
     },
     state::State,
 };
@@ -26,6 +26,7 @@ pub(super) struct Whole {
     pub(super) phones: BTreeMap<Name, PhoneEntry>,
     pub(super) flows: BTreeMap<Name, FlowEntry>,
     pub(super) teams: BTreeMap<Name, TeamEntry>,
+    pub(super) campaigns: BTreeMap<Name, CampaignEntry>,
 }
 
 fn by_name<E: Entry>(entries: impl Iterator<Item = E>) -> BTreeMap<Name, E> {
@@ -52,6 +53,9 @@ impl Whole {
             phones: by_name(state.phones_of(tenant).map(|row| PhoneEntry::of(state, row))),
             teams: by_name(
                 state.teams_of(tenant).map(|(name, _)| TeamEntry::of(state, tenant, name)),
+            ),
+            campaigns: by_name(
+                state.campaigns_of(tenant).map(|(name, _)| CampaignEntry::of(state, tenant, name)),
             ),
             flows: by_name(
                 state.flows_of(tenant).map(|(name, _)| FlowEntry::of(state, tenant, name)),
@@ -84,6 +88,7 @@ impl Whole {
             Kind::Phone => self.phones.contains_key(name),
             Kind::Flow => self.flows.contains_key(name),
             Kind::Team => self.teams.contains_key(name),
+            Kind::Campaign => self.campaigns.contains_key(name),
         }
     }
 }

@@ -79,6 +79,8 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     put(&before.agents, &after.agents, &mut found);
     put(&before.trunks, &after.trunks, &mut found);
     put(&before.phones, &after.phones, &mut found);
+    put(&before.campaigns, &after.campaigns, &mut found);
+    gone(&before.campaigns, &after.campaigns, &mut found);
     gone(&before.trunks, &after.trunks, &mut found);
     gone(&before.phones, &after.phones, &mut found);
     gone(&before.sites, &after.sites, &mut found);
@@ -232,6 +234,8 @@ pub(super) fn steps(
     steps.teams();
     steps.free_agents_numbers();
     steps.extras(&current.agents, &target.agents);
+    steps.remove_campaigns();
+    steps.extras(&current.campaigns, &target.campaigns);
     steps.removals();
     steps.extras(&current.trunks, &target.trunks);
     steps.extras(&current.phones, &target.phones);
@@ -393,7 +397,7 @@ impl Steps<'_> {
                 let (tenant, mut spec) =
                     (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
                 // They have no other command that could create them.
-                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow)
+                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Campaign)
                     && !current.contains_key(name)
                 {
                     spec.if_missing = IfMissing::Create;
@@ -442,6 +446,17 @@ impl Steps<'_> {
         }
         for name in current.phones.keys().filter(|name| !target.phones.contains_key(*name)) {
             self.push(Kind::Phone, name, Command::RemovePhone { tenant, phone: name.clone() });
+        }
+    }
+
+    fn remove_campaigns(&mut self) {
+        let (tenant, current, target) = (self.tenant, self.current, self.target);
+        for name in current.campaigns.keys().filter(|name| !target.campaigns.contains_key(*name)) {
+            self.push(
+                Kind::Campaign,
+                name,
+                Command::RemoveCampaign { tenant, campaign: name.clone() },
+            );
         }
     }
 

@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, convert::identity};
 use tandem_routing::{
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry, QueueEntry,
-        SiteEntry, TeamEntry, TenantEntry, TrunkEntry, flow::STEP, normal,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
+        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, campaign::ZONES, flow::STEP,
+        normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -36,6 +37,7 @@ pub(super) struct Said {
     pub(super) phones: Entries<PhoneEntry>,
     pub(super) flows: Entries<FlowEntry>,
     pub(super) teams: Entries<TeamEntry>,
+    pub(super) campaigns: Entries<CampaignEntry>,
     /// The prompts that they name.
     pub(super) prompts: Vec<(String, At)>,
     /// Problems, in no order.
@@ -118,6 +120,13 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
         Kind::Team => &[
             ("agents", "each agent names their team: write team = \"NAME\" in [[agent]]"),
             ("members", "each agent names their team: write team = \"NAME\" in [[agent]]"),
+        ],
+        Kind::Campaign => &[
+            ("leads", "leads are personal data: add them with tandem campaign import"),
+            (
+                "state",
+                "a campaign's state is not configuration: use tandem campaign start or pause",
+            ),
         ],
         Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow => &[],
     }
@@ -209,6 +218,7 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Phone => read_row(row, reader, &mut said.phones, identity),
                 Kind::Flow => read_row(row, reader, &mut said.flows, identity),
                 Kind::Team => read_row(row, reader, &mut said.teams, identity),
+                Kind::Campaign => read_row(row, reader, &mut said.campaigns, identity),
             }
         }
     }
@@ -250,12 +260,17 @@ fn read_row<T: Entry>(
         reader.problem(named_at, text);
         return;
     }
-    // A trunk's settings depend on each other. After another problem, a value may be missing that was said.
-    if T::KIND == Kind::Trunk
+    // The settings of a trunk or a campaign depend on each other. After another problem, a value may be missing that was said.
+    if matches!(T::KIND, Kind::Trunk | Kind::Campaign)
         && reader.problems.len() == problems
         && let Err(fault) = normal(T::KIND, &entry.values())
     {
         reader.problem(at, format!("{kind} {name}: {fault}"));
+    }
+    if T::KIND == Kind::Campaign
+        && let Some(Err(fault)) = entry.extras().get(ZONES.key).map(crate::leads::check_zones)
+    {
+        reader.problem(keys.get(ZONES.key).copied().unwrap_or(at), fault);
     }
     if T::KIND == Kind::Flow && reader.problems.len() == problems {
         flows::check(name.as_str(), &entry.values(), value, reader);
@@ -281,6 +296,7 @@ impl Said {
                 Kind::Phone => self.phones.contains_key(name),
                 Kind::Flow => self.flows.contains_key(name),
                 Kind::Team => self.teams.contains_key(name),
+                Kind::Campaign => self.campaigns.contains_key(name),
             };
             let there = current.has(*kind, name);
             let stays = there && (prune == Prune::No || *kind == Kind::Site);
@@ -315,6 +331,7 @@ impl Said {
         look!(phones);
         look!(flows);
         look!(teams);
+        look!(campaigns);
         self.problems.append(&mut found);
     }
 }

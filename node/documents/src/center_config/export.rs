@@ -27,6 +27,7 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     whole.teams.values().for_each(|row| entry(&mut text, row));
     whole.agents.values().for_each(|row| entry(&mut text, row));
     whole.phones.values().for_each(|row| entry(&mut text, row));
+    whole.campaigns.values().for_each(|row| entry(&mut text, row));
     text
 }
 

@@ -73,7 +73,7 @@ const PROBLEMS_FOUND_MAX: usize = 2_000;
 /// Each removal looks at all of those, and every node does that while calls wait.
 const REMOVAL_WORK_MAX: usize = 20_000_000;
 
-/// What becomes of calendars, queues, numbers, agents, phones, flows, teams and trunks that no document speaks of.
+/// What becomes of calendars, queues, numbers, agents, phones, flows, teams, campaigns and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prune {
     /// They stay as they are.
@@ -114,7 +114,7 @@ pub struct Plan {
 /// What becomes of one thing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone`, `flow` or `team`.
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone`, `flow`, `team` or `campaign`.
     pub kind: &'static str,
     pub name: Name,
     /// New, changed or removed.
@@ -403,6 +403,7 @@ impl Said {
             Kind::Phone => self.phones.get(name).map(|row| row.at),
             Kind::Flow => self.flows.get(name).map(|row| row.at),
             Kind::Team => self.teams.get(name).map(|row| row.at),
+            Kind::Campaign => self.campaigns.get(name).map(|row| row.at),
         }
     }
 
@@ -419,6 +420,7 @@ impl Said {
             Kind::Phone => self.phones.get(name).map(|row| &row.keys),
             Kind::Flow => self.flows.get(name).map(|row| &row.keys),
             Kind::Team => self.teams.get(name).map(|row| &row.keys),
+            Kind::Campaign => self.campaigns.get(name).map(|row| &row.keys),
         };
         let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
         keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
@@ -462,6 +464,8 @@ impl Said {
         target.flows.extend(flows);
         let teams = self.teams.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
         target.teams.extend(teams);
+        let campaigns = self.campaigns.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
+        target.campaigns.extend(campaigns);
         target
     }
 }

@@ -9,7 +9,7 @@ use tandem_routing::{
 
 const HEAD: &str = "# Settings
 
-This page lists every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones and flows.
+This page lists every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams and campaigns.
 
 - [Configuration files](operating/configuration-as-files.md) and the API use the **key**. A key that ends in `_ms` takes milliseconds: `ring_ms = 20000`.
 - [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the **option**, which takes times in seconds: `--ring 20`.
@@ -52,6 +52,9 @@ fn values(shape: &Shape) -> String {
         }
         Shape::List(of, _, max) if values(of).ends_with('x') => {
             format!("up to {max} {}es", values(of))
+        }
+        Shape::List(Shape::Text(length), _, max) => {
+            format!("up to {max} texts of up to {length} characters")
         }
         Shape::List(Shape::Written(Syntax::Digits), _, max) => format!("up to {max} numbers"),
         Shape::List(of, _, max) => format!("up to {max} {}s", values(of)),

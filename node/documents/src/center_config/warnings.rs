@@ -247,7 +247,8 @@ fn unmet(
             | Kind::Trunk
             | Kind::Phone
             | Kind::Flow
-            | Kind::Team => {}
+            | Kind::Team
+            | Kind::Campaign => {}
         }
         for lack in lacking(staff, asked) {
             let at = said.at_key(one.kind, &one.name, "requirement");

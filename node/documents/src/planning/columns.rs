@@ -5,11 +5,11 @@ use crate::lines::Line;
 
 /// Lines that may stand above the names of the columns.
 /// At the limit: refused.
-const TITLE_LINES_MAX: usize = 50;
+pub(crate) const TITLE_LINES_MAX: usize = 50;
 const TITLES_SHOWN: usize = 12;
 
 /// Without letter case, blanks, signs and remarks in brackets: `Calls offered (#)` is `callsoffered`.
-pub(super) fn plain(name: &str) -> String {
+pub(crate) fn plain(name: &str) -> String {
     let name = name.split(['(', '[']).next().unwrap_or_default();
     name.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
@@ -74,7 +74,7 @@ impl<'a> Head<'a> {
 }
 
 /// Empty if the table has no such column, or the row ends before it.
-pub(super) fn cell(line: &Line, column: Option<usize>) -> &str {
+pub(crate) fn cell(line: &Line, column: Option<usize>) -> &str {
     column.and_then(|at| line.cells.get(at)).map_or("", String::as_str)
 }
 
@@ -84,7 +84,7 @@ fn titles<'a>(cells: impl Iterator<Item = &'a str>) -> String {
 }
 
 /// The end of a message about a table whose head was not found: the line that looks most like one.
-pub(super) fn likely_head(lines: &[Line]) -> String {
+pub(crate) fn likely_head(lines: &[Line]) -> String {
     let words = |line: &&Line| {
         line.cells.iter().filter(|cell| cell.starts_with(char::is_alphabetic)).count()
     };

@@ -1,13 +1,13 @@
 //! The files that planners bring: a former system's history, Asterisk's queue log, and shifts.
 
 mod amounts;
-mod columns;
+pub(crate) mod columns;
 pub mod history;
 pub mod queue_log;
 pub mod shifts;
 #[cfg(test)]
 mod tests;
-mod times;
+pub(crate) mod times;
 
 use jiff::{Timestamp, tz::TimeZone};
 
@@ -23,11 +23,11 @@ pub struct Reading {
 }
 
 /// A cell as a message shows it.
-fn quoted(cell: &str) -> String {
+pub(crate) fn quoted(cell: &str) -> String {
     const SHOWN_BYTES: usize = 60;
     format!("{:?}", &cell[..cell.floor_char_boundary(SHOWN_BYTES)])
 }
 
-fn utc_ms(at: Timestamp) -> u64 {
+pub(crate) fn utc_ms(at: Timestamp) -> u64 {
     u64::try_from(at.as_millisecond()).unwrap_or(0)
 }

@@ -37,6 +37,18 @@ pub enum DateOrder {
     MonthFirst,
 }
 
+impl DateOrder {
+    /// `None` for an empty word.
+    pub fn named(word: &str) -> Result<Option<Self>, String> {
+        match word {
+            "" => Ok(None),
+            "day-first" => Ok(Some(Self::DayFirst)),
+            "month-first" => Ok(Some(Self::MonthFirst)),
+            _ => Err("dates must be day-first or month-first".to_owned()),
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum SpeltDate {
     Sure(Date),
@@ -51,7 +63,7 @@ enum SpeltDate {
 
 /// What a cell says.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Spelt {
+pub(crate) struct Spelt {
     date: Option<SpeltDate>,
     /// After midnight.
     pub(super) seconds: Option<i64>,
@@ -62,20 +74,20 @@ pub(super) struct Spelt {
 
 /// What the cells of a column have in common.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Spelling {
+pub(crate) struct Spelling {
     order: DateOrder,
     has_steps: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Moment {
+pub(crate) enum Moment {
     Exact(Timestamp),
     OnTheClock(DateTime),
 }
 
 impl Spelt {
     /// A date, a time of day, or both. An empty cell has neither.
-    pub(super) fn read(cell: &str) -> Option<Self> {
+    pub(crate) fn read(cell: &str) -> Option<Self> {
         let text =
             cell.to_lowercase().replace(['\u{a0}', '\u{202f}'], " ").replace('\u{2013}', "-");
         let text = text.split('[').next()?.trim().trim_start_matches('\'');
@@ -254,7 +266,7 @@ fn spelt_date(text: &str) -> Option<SpeltDate> {
 
 impl Spelling {
     /// Each cell comes with its text.
-    pub(super) fn of_column<'a>(
+    pub(crate) fn of_column<'a>(
         cells: impl Iterator<Item = (&'a str, Spelt)> + Clone,
         given: Option<DateOrder>,
     ) -> Result<Self, String> {
@@ -286,7 +298,7 @@ impl Spelling {
     }
 
     /// `None` without a date, or if the calendar has no such date. A date alone means its midnight.
-    pub(super) fn moment(self, spelt: Spelt) -> Option<Moment> {
+    pub(crate) fn moment(self, spelt: Spelt) -> Option<Moment> {
         let date = match (spelt.date?, self.order) {
             (SpeltDate::Sure(date), _) => date,
             (SpeltDate::Either { first: day, second: month, year, .. }, DateOrder::DayFirst)

@@ -12,6 +12,7 @@ use tandem_routing::{limits::NUMBER_LEN_MAX, name::CallerNumber};
 use tonic::Status;
 
 use super::records::Scan;
+use crate::cluster::storage::leads;
 use crate::{
     api::{
         Api,
@@ -68,6 +69,7 @@ impl Api {
         // Rows of the state are erased by their keys, so the log must be told how those spell the caller.
         let (mut live, mut lists, mut in_keys) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut attempts, mut calling) = (Cursor::Begin, Vec::new());
         let find = |view: View<'_>, look: &Look| {
             let is_theirs = |tenant, number: &CallerNumber| {
                 tenant == view.tenant && number.is_among(&spellings)
@@ -78,6 +80,14 @@ impl Api {
                 live.extend(numbers.any(|number| is_theirs(row.tenant, number)).then_some(row.id));
             }) && visits.each(look, view.machine.visits(), |row| {
                 live.extend(is_theirs(row.tenant, &row.caller).then_some(row.contact));
+            }) && attempts.each(look, view.machine.attempts(), |row| {
+                calling.extend(
+                    row.lead
+                        .numbers
+                        .iter()
+                        .any(|number| is_theirs(row.tenant, number))
+                        .then(|| row.campaign.clone()),
+                );
             }) && listed.each(look, view.machine.queue().listed(), |row| {
                 lists.extend(is_theirs(row.tenant, &row.caller).then(|| row.list.to_string()));
             }) && last_agents.each(look, view.machine.queue().last_agents(), |row| {
@@ -92,6 +102,11 @@ impl Api {
         if let Some(id) = live.first() {
             return Err(Status::failed_precondition(format!(
                 "nothing was erased, because this caller's {id} is not over; wait for its end, or run `tandem contact end {id}`"
+            )));
+        }
+        if let Some(campaign) = calling.first() {
+            return Err(Status::failed_precondition(format!(
+                "nothing was erased, because campaign {campaign} is calling this person, or an agent has them in a preview; try again when that is over"
             )));
         }
         in_keys.retain(|stored| !spellings.contains(stored));
@@ -116,7 +131,13 @@ impl Api {
         spellings: Vec<CallerNumber>,
     ) -> Result<Option<bool>, Status> {
         let scan = Scan::new(self, 0..u64::MAX)?;
+        let campaigns = self.core()?.view(|replica, _| leads::campaigns_of(&replica.0, tenant));
         let search = move |store: &Store| {
+            for number in &spellings {
+                if leads::has_rows_of(store, tenant, &campaigns, number)? {
+                    return Ok(Some(true));
+                }
+            }
             let (began, mut unread, mut is_found) = (Instant::now(), None, false);
             while began.elapsed() < LOOK_WITHIN {
                 unread = scan.run(store, unread, |row, _| {

@@ -7,7 +7,7 @@ use tandem_cluster::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 55] = [
+pub(super) const KINDS: [&str; 56] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -63,6 +63,7 @@ pub(super) const KINDS: [&str; 55] = [
     "contact-erased",
     "alert-fired",
     "alert-ended",
+    "attempt-ended",
 ];
 
 pub(super) fn emergency_kind(call: &EmergencyCall) -> &'static str {
@@ -134,5 +135,6 @@ pub(super) fn kind(what: &What) -> &'static str {
         What::ContactErased { .. } => "contact-erased",
         What::AlertFired(_) => "alert-fired",
         What::AlertEnded { .. } => "alert-ended",
+        What::AttemptEnded { .. } => "attempt-ended",
     }
 }

@@ -435,6 +435,13 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
                 ..event
             }
         }
+        What::AttemptEnded { campaign, lead, result, contact } => Event {
+            name: campaign.to_string(),
+            lead: lead.0 + 1,
+            reason: result.word().to_owned(),
+            contact: contact.map(|id| id.to_string()).unwrap_or_default(),
+            ..event
+        },
         What::ContactErased { contact } => Event { contact: contact.to_string(), ..event },
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
@@ -547,6 +554,7 @@ fn thing_name(thing: Thing) -> &'static str {
         Thing::Phone => "phone",
         Thing::Flow => "flow",
         Thing::Team => "team",
+        Thing::Campaign => "campaign",
     }
 }
 

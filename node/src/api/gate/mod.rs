@@ -162,6 +162,7 @@ impl Gate {
                 own.live.watch_relays(core(), own.membership.config()),
                 webhooks::keep(&own, core()),
                 alerts::keep(&own, core()),
+                super::campaigns::keep(core()),
                 saved_reports::keep(&own, core())
             );
         });

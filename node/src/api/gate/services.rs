@@ -39,11 +39,12 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
         "Config.Plan" | "Config.Apply" | "Flows.Test" | "Agents.ReadSheet" => {
             DOCUMENTS_MESSAGE_BYTES_MAX
         }
-        "Planning.ImportHistory" | "Planning.ImportShifts" => {
+        "Planning.ImportHistory" | "Planning.ImportShifts" | "Campaigns.ImportLeads" => {
             IMPORT_BYTES_MAX + CHANGE_MESSAGE_BYTES_MAX
         }
         "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
-        "Callers.Change"
+        "Campaigns.AddLeads"
+        | "Callers.Change"
         | "Callers.Check"
         | "Callers.LoadRegister"
         | "Rebalance.Preview"
@@ -128,6 +129,7 @@ impl Api {
             audit_server::AuditServer,
             calendars_server::CalendarsServer,
             callers_server::CallersServer,
+            campaigns_server::CampaignsServer,
             center_server::CenterServer,
             cluster_server::ClusterServer,
             config_server::ConfigServer,

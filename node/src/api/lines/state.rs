@@ -176,7 +176,8 @@ fn agents_call(view: View<'_>, leg: &Leg) -> Option<api::LineCall> {
         contact: view.own_contact_id(leg.contact).map(|id| id.to_string()).unwrap_or_default(),
         party: party.map(ToString::to_string).unwrap_or_default(),
         queue: own_queue.map(|row| row.name.to_string()).unwrap_or_default(),
-        auto_answer: kind == "queue" && queue.is_some_and(is_automatic),
+        auto_answer: kind == "queue" && queue.is_some_and(is_automatic)
+            || view.machine.asks_browser_to_answer(leg),
         ..call(view.machine, leg)?
     })
 }

@@ -71,12 +71,7 @@ impl Api {
         zone: TimeZone,
         read: impl FnOnce(&str, &Reading) -> Result<T, String> + Send + 'static,
     ) -> Result<T, Status> {
-        let dates = match asked.dates.as_str() {
-            "" => None,
-            "day-first" => Some(DateOrder::DayFirst),
-            "month-first" => Some(DateOrder::MonthFirst),
-            _ => return Err(Status::invalid_argument("dates must be day-first or month-first")),
-        };
+        let dates = DateOrder::named(&asked.dates).map_err(Status::invalid_argument)?;
         let now = Timestamp::from_millisecond(self.core()?.utc().0.cast_signed())
             .unwrap_or(Timestamp::MAX);
         let (file, reading) = (asked.file.clone(), Reading { zone, dates, now });

@@ -12,7 +12,7 @@ use tandem_routing::{
     name::Name,
     settings::{
         AgentEntry, Change, Edit, Entry, IfMissing, Kind, NumberEntry, QueueEntry, Setting,
-        SettingsSpec, Value, Values, agent,
+        SettingsSpec, Value, Values, agent, campaign,
     },
 };
 use tonic::{Request, Response, Status};
@@ -105,6 +105,7 @@ impl Api {
                 return Ok(());
             }
             Kind::Team => Rejection::TeamMustExist(name.clone()),
+            Kind::Campaign => return view.campaign(name).map(drop),
             Kind::Tenant
             | Kind::Site
             | Kind::Calendar
@@ -235,17 +236,23 @@ fn spec_asked(asked: &api::ChangeSettingsRequest) -> Result<SettingsSpec, Status
                 return Err(Status::invalid_argument(text));
             }
         };
+        if let (Kind::Campaign, Edit::Set(zones) | Edit::Add(zones)) = (kind, &edit)
+            && key == campaign::ZONES.key
+        {
+            crate::leads::check_zones(zones).map_err(Status::invalid_argument)?;
+        }
         Ok(Change { key, edit })
     };
     let changes = asked.changes.iter().map(change).collect::<Result<_, _>>()?;
     let if_missing = match (asked.create, kind) {
         (false, _) => IfMissing::Refuse,
-        (true, Kind::Tenant | Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team) => {
-            IfMissing::Create
-        }
+        (
+            true,
+            Kind::Tenant | Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team | Kind::Campaign,
+        ) => IfMissing::Create,
         (true, _) => {
             let text = format!(
-                "create is for tenants, trunks, phones, flows and teams, not for kind {}",
+                "create is for tenants, trunks, phones, flows, teams and campaigns, not for kind {}",
                 asked.kind
             );
             return Err(Status::invalid_argument(text));

@@ -22,7 +22,7 @@ use tandem_routing::versions::INTEGRATIONS_SINCE;
 use super::{
     GROUP, Store,
     callers::{Callers, Source},
-    catalog, history, read_aside, row_at,
+    catalog, history, leads, read_aside, row_at,
 };
 use crate::{
     cluster::consensus::Core,
@@ -97,6 +97,9 @@ async fn erase(
     due: &[Erasure],
 ) -> Result<Erasing, StoreError> {
     let (store, due) = (&core.store, Arc::<[Erasure]>::from(due));
+    for erasure in due.iter() {
+        leads::erase(store, erasure).await?;
+    }
 
     // A merge may have brought events of a contact whose record no longer says who called.
     let erased_before = Arc::new(Mutex::new(BTreeSet::new()));

@@ -9,6 +9,7 @@ use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use tandem_cluster::{
     alone::lane,
     audit::Record,
+    campaigns::stored::Stored,
     feed::{RowHead, read_feed_key},
     figures::block::{self, Place},
     history::{EndedContact, outcome::Outcome, quality::LineQuality},
@@ -146,6 +147,9 @@ pub(crate) async fn page(
                 }
                 None if Part::import_of(GROUP, &key).is_some() => {
                     Part::read(&value).is_none_or(|(at, _)| at.0 >= asked.audit_since_ms)
+                }
+                None if Stored::has(&key) => {
+                    Stored::read::<()>(&value).is_none_or(|(at, ())| at.0 >= asked.audit_since_ms)
                 }
                 None if has_merge && is_born_alone(&key) => true,
                 None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),

@@ -7,6 +7,7 @@ mod erasing;
 pub(crate) mod figures;
 pub(crate) mod history;
 pub(crate) mod lanes;
+pub(crate) mod leads;
 pub(crate) mod registers;
 pub(crate) mod retention;
 pub(super) mod scrub;

@@ -5,6 +5,7 @@ use tandem_cluster::{
     ids::{Ordinal, TenantId},
     outgoing::registers::Block,
 };
+use tandem_raft_store::StoreError;
 use tandem_routing::name::CallerNumber;
 
 use super::{GROUP, Store, first_in, history};
@@ -29,6 +30,60 @@ pub(crate) async fn screen(core: &Core, tenant: TenantId, number: &CallerNumber)
         }
     }
     Screening::Free
+}
+
+/// The same for thousands of numbers, by this node's disk alone.
+pub(crate) async fn screen_all(
+    core: &Core,
+    tenant: TenantId,
+    numbers: &[&CallerNumber],
+) -> Result<Vec<Screening>, StoreError> {
+    let registers: Vec<_> = core.view(|replica, _| {
+        replica
+            .0
+            .registers_in_force(tenant)
+            .into_iter()
+            .map(|row| (row.id, row.list.clone()))
+            .collect()
+    });
+    let mut verdicts = vec![Screening::Free; numbers.len()];
+    if registers.is_empty() {
+        return Ok(verdicts);
+    }
+    let mut entries = Vec::new();
+    for (place, number) in numbers.iter().enumerate() {
+        entries.extend(
+            core.view(|replica, _| replica.0.registered_as(number))
+                .into_iter()
+                .map(|entry| (entry, place)),
+        );
+        tokio::task::consume_budget().await;
+    }
+    entries.sort_unstable();
+    core.store.settle_history().await?;
+    let store = core.store.clone();
+    let read = move || {
+        for (register, list) in registers {
+            let mut block: Option<Block> = None;
+            for (entry, place) in &entries {
+                if block.as_ref().and_then(|block| block.has(*entry)).is_none() {
+                    let range = [Block::key(GROUP, register, *entry), behind(register)];
+                    block =
+                        first_in(&store, (&range[0], &range[1]), |_, value| Block::read(value))?;
+                }
+                match block.as_ref().and_then(|block| block.has(*entry)) {
+                    Some(true) => verdicts[*place] = Screening::Listed(list.clone()),
+                    None if verdicts[*place] == Screening::Free => {
+                        verdicts[*place] = Screening::Unknown
+                    }
+                    Some(false) | None => {}
+                }
+            }
+        }
+        Ok(verdicts)
+    };
+    // The task was cancelled with the runtime, or has panicked, which is logged.
+    tokio::task::spawn_blocking(read).await.unwrap_or(Err(StoreError::Closed))
 }
 
 async fn has(core: &Core, register: Ordinal, number: u64) -> Option<bool> {

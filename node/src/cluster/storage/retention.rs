@@ -17,7 +17,7 @@ use tandem_cluster::{
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
-use super::{GROUP, callers::Callers, erasing, figures};
+use super::{GROUP, callers::Callers, erasing, figures, leads};
 use crate::{
     cluster::{consensus::Core, replica::Replica},
     node_config::Config,
@@ -100,6 +100,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
     let [mut contact, mut outcome, mut quality, mut visit] =
         [u64::MAX, u64::MAX, u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
             .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
+    let mut attempt = None;
     loop {
         let done = tokio::select! {
             _ = looks.tick() => {
@@ -114,6 +115,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
                 drop_events(store, kept_for).await?;
                 drop_audit(store).await?;
                 super::unused::drop_all(&core).await?;
+                leads::drop_old(&core, &mut attempt).await?;
                 drop_ended(store, &CONTACTS, kept_for, &mut contact).await?;
                 drop_ended(store, &OUTCOMES, kept_for, &mut outcome).await?;
                 drop_ended(store, &QUALITIES, kept_for, &mut quality).await?;

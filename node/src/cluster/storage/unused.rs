@@ -1,6 +1,7 @@
-//! Deletes the blocks of registers and the parts of imports whose rows are gone from the state.
+//! Deletes the blocks of registers, the parts of imports and the leads of campaigns whose rows are gone from the state.
 
 use tandem_cluster::{
+    campaigns::stored::Stored,
     ids::{GroupId, Ordinal},
     machine::Machine,
     outgoing::registers::Block,
@@ -18,7 +19,12 @@ struct Owned {
     exists: fn(&Machine, Ordinal) -> bool,
 }
 
-const KINDS: [Owned; 2] = [
+const KINDS: [Owned; 3] = [
+    Owned {
+        first_key: |campaign| Stored::first_of(GROUP, campaign),
+        owner_of: Stored::campaign_of,
+        exists: |machine, id| machine.campaigns().iter().any(|row| row.id.0 == id),
+    },
     Owned {
         first_key: |register| Block::key(GROUP, register, 0),
         owner_of: Block::register_of,

@@ -5,6 +5,7 @@
 
 mod alerts;
 mod history;
+mod leads;
 mod live;
 mod planning;
 
@@ -60,6 +61,9 @@ fn measure(arguments: &Arguments) -> Result<()> {
     }
     if arguments.wants("planning") {
         runtime.block_on(planning::run(&mut report, &programs)).context("planning")?;
+    }
+    if arguments.wants("leads") {
+        runtime.block_on(leads::run(&mut report, &programs)).context("leads")?;
     }
     Ok(report.end(arguments.out.as_deref(), "console.md")?)
 }

@@ -32,6 +32,8 @@ pub enum Action {
     Alone { deed: super::alone::Deed },
     /// An agent changes teams or takes a break, or the alert rule is judged.
     Team { deed: super::teams::Deed, node: u64 },
+    /// Something happens to a campaign, or to the people whom it calls.
+    Campaign { deed: super::campaigns::Deed, node: u64 },
     /// Something happens in an agent's or a visitor's browser, which asks this node first.
     Browser { who: String, deed: super::browsers::Deed, node: u64 },
     /// A free agent picks up the next call that rings at a colleague.
@@ -135,6 +137,9 @@ impl Action {
                 super::calling::Deed::Strikes { .. } | super::calling::Deed::StrikesHelp { .. }
             );
         }
+        if let Self::Campaign { deed, .. } = self {
+            return matches!(deed, super::campaigns::Deed::Strikes { .. });
+        }
         if let Self::Browser { deed, .. } = self {
             return matches!(deed, super::browsers::Deed::Dies);
         }
@@ -168,6 +173,7 @@ impl Action {
             Self::Call { node, .. }
             | Self::Ready { node, .. }
             | Self::Team { node, .. }
+            | Self::Campaign { node, .. }
             | Self::Browser { node, .. }
             | Self::Login { node, .. }
             | Self::Crash { node, .. }

@@ -79,6 +79,9 @@ pub struct Features {
     /// The queue briefs its agents.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub briefing: bool,
+    /// Two campaigns call the outside party.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub campaigns: Option<super::campaigns::Campaigns>,
 }
 
 impl Features {

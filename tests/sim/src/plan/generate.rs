@@ -156,6 +156,7 @@ fn features(chance: &mut Chance) -> Features {
         teams: false,
         browsers: false,
         briefing: false,
+        campaigns: None,
     }
 }
 

@@ -5,6 +5,7 @@ pub mod action;
 pub mod alone;
 pub mod browsers;
 pub mod calling;
+pub mod campaigns;
 pub mod conversations;
 pub mod drills;
 pub mod emergency;
@@ -75,7 +76,8 @@ impl Plan {
             swarm::FIRST_SEED..teams::FIRST_SEED => swarm::add_to(plan),
             teams::FIRST_SEED..browsers::FIRST_SEED => teams::add_to(plan),
             browsers::FIRST_SEED..parties::FIRST_SEED => browsers::add_to(plan),
-            parties::FIRST_SEED.. => parties::add_to(plan),
+            parties::FIRST_SEED..campaigns::FIRST_SEED => parties::add_to(plan),
+            campaigns::FIRST_SEED.. => campaigns::add_to(plan),
         }
     }
 

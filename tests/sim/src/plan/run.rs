@@ -171,6 +171,7 @@ fn report(seed: u64, world: &World) -> Report {
             &world.checks.calling.reached,
             &world.checks.alone.reached,
             &world.checks.teams.reached,
+            &world.checks.campaigns.reached,
             &world.browsers.reached,
             &world.checks.consulting.reached,
         ]
@@ -266,6 +267,9 @@ fn build(seed: u64, features: &Features) -> World {
     }
     if features.briefing {
         super::parties::brief(&mut world);
+    }
+    if let Some(campaigns) = features.campaigns {
+        super::campaigns::build(&mut world, features, campaigns);
     }
     world.checks.set_up_by = world.log.index;
     world.run(200);

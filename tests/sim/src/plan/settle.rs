@@ -55,6 +55,7 @@ pub(super) fn settle(world: &mut World, features: &Features) -> bool {
         && in_service(world)
         && drills::end(world)
         && in_service(world)
+        && (features.campaigns.is_none() || super::campaigns::pause_all(world))
         && reopen(world, features)
         && await_all(world, STANDS_WITHIN, "what stands is confirmed and heard", unsettled)
         && (!features.browsers || super::browsers::close_all(world))
@@ -188,7 +189,7 @@ pub(super) fn registration(world: &World, agent: &str) -> Option<Command> {
 }
 
 /// Asks until somebody takes the command; each of them can be repeated.
-fn insist(world: &mut World, command: &Command) -> bool {
+pub(super) fn insist(world: &mut World, command: &Command) -> bool {
     let until = world.now + COMMAND_WITHIN;
     while world.now < until {
         let node = world.leader().unwrap_or(1);

@@ -59,13 +59,12 @@ pub(super) fn sent(request: &Msg) -> Option<String> {
 impl World {
     /// Loads these numbers as the register of a list.
     pub fn load_register(&mut self, list: &str, numbers: &[&str]) {
+        let date = super::node::utc(self.now);
         let mut step = |command| {
             self.command(OutgoingCommand::Register { tenant: TENANT, command }.into())
                 .expect("the log takes the load")
         };
-        let Reply::LoadBegun(id) =
-            step(RegisterCommand::Begin { list: name(list), date: <_>::default() })
-        else {
+        let Reply::LoadBegun(id) = step(RegisterCommand::Begin { list: name(list), date }) else {
             unreachable!("a load has an id")
         };
         let numbers: Vec<u64> =

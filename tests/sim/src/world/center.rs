@@ -225,6 +225,9 @@ impl World {
         for contact in self.log.machine.queue().contacts().iter() {
             text.push_str(&format!("log: {} {:?}\n", contact.id, contact.state));
         }
+        for row in self.log.machine.attempts().iter() {
+            text.push_str(&format!("log: {row:?}\n"));
+        }
         for visit in self.log.machine.visits().iter() {
             let (id, leg, state, until) = (visit.contact, visit.leg, &visit.state, visit.until);
             text.push_str(&format!("log: {id} {leg} {state:?} until {until:?} {:?}\n", visit.walk));

@@ -20,6 +20,7 @@
 //! | recordings lack nothing (V1) and have nothing of a pause (V2); supervisors are heard as they chose | [`oversight`] |
 //! | each recorded second has the rules of its queue (V3) | [`super::recording_rules`] |
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
+//! | no lead is lost or called against a rule (K1), and the limit of abandoned calls holds (K2) | [`super::campaigns::judge`] |
 //! | no caller is served by both sides of a partition (I1), and a merge counts each contact once (I2) | [`super::alone::judge`] |
 //! | an emergency call needs neither log nor lease (S5) | [`super::emergency`] |
 //! | it outlasts its node, and no drill harms it (G2) | [`super::emergency`] |
@@ -70,6 +71,8 @@ pub struct Checks {
     pub rules: super::recording_rules::Judge,
     /// The judges of outgoing calls.
     pub calling: calling::Judge,
+    /// The judges of campaigns.
+    pub campaigns: super::campaigns::judge::Judge,
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
     /// The judges of alerts and breaks.
@@ -194,6 +197,8 @@ fn judge_request(
         used.0 = used.0.max(number);
         if !again
             && leg.owner.node != NodeId(node)
+// Only the node that has dialled a lead knows of their answer, and must not leave them in silence.
+&& !(method == "BYE" && world.side_of(node).rings_without_owner(leg))
             && !super::alone::judge::is_overtaken_by_a_merge(world, node, leg, number)
         {
             wrong.push(format!("{} is owned by {:?}", leg.id, leg.owner));
@@ -209,6 +214,9 @@ fn judge_request(
             .extend(leg.and_then(|leg| super::alone::judge::sent_alone(world, node, leg, &method)));
     }
     wrong.extend(calling::sent(msg));
+    if !again {
+        wrong.extend(super::campaigns::judge::sent(world, node, msg));
+    }
     // The rescuers whom an agent consults have a leg of the log's.
     let is_local = calling::is_of_an_emergency(world, msg)
         && tandem_callcontrol::leg_named_in(msg.call_id().as_bytes())
@@ -481,6 +489,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     left.extend(visits::left_over(machine));
     left.extend(oversight::left_over(machine));
     left.extend(calling::left_over(machine));
+    left.extend(super::campaigns::judge::at_rest(world));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

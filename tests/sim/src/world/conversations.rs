@@ -188,6 +188,7 @@ fn alone(machine: &Machine, id: ContactId, call: &Parties<'_>) -> Option<&'stati
         || matches!(stage, Some(Stage::Returning(_)));
     let row = machine.conversations().get(&id).and_then(|row| row.third());
     let is_in_step = machine.visits().get(&id).is_some_and(super::visits::is_in_step);
+    let is_called_ahead = super::campaigns::judge::is_called_ahead(machine, id);
     match call.caller {
         _ if !call.guests.is_empty()
             && row.is_none()
@@ -196,7 +197,7 @@ fn alone(machine: &Machine, id: ContactId, call: &Parties<'_>) -> Option<&'stati
             Some("a guest")
         }
         None if !call.guests.is_empty() => Some("a guest"),
-        Some(_) if is_in_step && call.thirds.is_empty() => None,
+        Some(_) if (is_in_step || is_called_ahead) && call.thirds.is_empty() => None,
         None if !call.thirds.is_empty() || call.second_call.is_some() => Some("a third party"),
         Some(_) if is_transferred && call.thirds.is_empty() => Some("the caller"),
         Some(caller) if talks && call.agent.is_none() && !rings => {

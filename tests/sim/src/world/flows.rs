@@ -213,7 +213,7 @@ impl World {
         let sounds = pieces.filter_map(|piece| match piece {
             Piece::Sound(id) => Some(sound_name(*id)),
             Piece::Beep => Some("beep".to_owned()),
-            Piece::Pause { .. } | Piece::Record { .. } => None,
+            Piece::Pause { .. } | Piece::Record { .. } | Piece::Greeting { .. } => None,
         });
         sounds.collect::<Vec<_>>().join(" ")
     }

@@ -37,6 +37,10 @@ impl World {
         }
         checks::after_apply(self);
         self.checks.calling.keep_blocks(applied);
+        self.dialling.disk.keep(applied);
+        let wrong =
+            self.checks.campaigns.after_entry(&self.log.machine, applied, &self.dialling.disk);
+        self.checks.violations.extend(wrong);
         super::emergency::follow_log(self);
         self.note_deadlines();
         super::visits::after_entry(self, applied);

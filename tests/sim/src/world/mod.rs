@@ -8,6 +8,7 @@ pub mod agents;
 pub mod alone;
 pub mod browsers;
 pub mod calling;
+pub mod campaigns;
 pub mod carrier;
 pub mod center;
 pub mod checks;
@@ -311,6 +312,8 @@ pub struct World {
     pub findings: Option<Vec<Finding>>,
     /// What DNS answers.
     pub names: BTreeMap<String, Resolved>,
+    /// What the leader does for campaigns.
+    pub dialling: campaigns::Dialling,
     /// What nodes do for drills.
     pub drills: drills::Drills,
     /// What is to befall the next merge, so many ms after its copy has closed.
@@ -401,6 +404,7 @@ impl World {
             findings: None,
             names: BTreeMap::new(),
             drills: drills::Drills::default(),
+            dialling: campaigns::Dialling::default(),
             blow_for_merge: None,
             stores_voicemail: false,
             program: flows::Program::default(),
@@ -626,6 +630,7 @@ impl World {
             Ev::LinkIsBack { node } => _ = self.isolated.remove(&node),
             Ev::Judge => {
                 self.judge();
+                self.dial_leads();
                 self.play_drills();
                 self.play_alone();
                 oversight::at_any_time(self);

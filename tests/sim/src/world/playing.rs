@@ -213,7 +213,7 @@ impl Player {
 
 fn length_ms(piece: Piece) -> u64 {
     match piece {
-        Piece::Sound(_) => SOUND_MS,
+        Piece::Sound(_) | Piece::Greeting { .. } => SOUND_MS,
         Piece::Beep => BEEP_MS,
         Piece::Pause { ms } | Piece::Record { ms } => ms.into(),
     }

@@ -3,6 +3,7 @@
 //! Everybody sends a tone of their own, so a test knows who hears whom, also in a mix. The cases of a
 //! test run side by side in one cluster, each with its own agents and queues.
 
+mod campaigns;
 mod ears;
 pub(crate) mod encrypted;
 mod encrypted_kills;

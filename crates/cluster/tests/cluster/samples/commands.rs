@@ -96,6 +96,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
             QueueCommand::RemoveFlow { .. } => "queue.remove_flow",
             // Its sample is in `teams`.
             QueueCommand::RemoveTeam { .. } => "queue.remove_team",
+            QueueCommand::RemoveCampaign { .. } => "queue.remove_campaign",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -153,6 +154,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::AdmitKnownCall(_) => "admit_known_call",
         // And these in `planning`.
         Command::Planning { .. } => "planning",
+        // And these in `campaigns`.
+        Command::Campaign(_) => "campaign",
     }
 }
 

@@ -7,6 +7,7 @@
 
 mod access;
 mod alone;
+mod campaigns;
 mod commands;
 mod conversations;
 mod drills;
@@ -178,7 +179,8 @@ fn extras_keep_their_encoding() {
         let file = match kind.since() {
             ..6 => "extras-1.hex",
             6..23 => "extras-1-since-6.hex",
-            23.. => "extras-1-since-23.hex",
+            23..28 => "extras-1-since-23.hex",
+            28.. => "extras-1-since-28.hex",
         };
         let mut samples = Samples::read(file);
         let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());

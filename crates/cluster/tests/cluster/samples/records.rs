@@ -66,6 +66,8 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         // And these in `teams`.
         What::AlertFired(_) => "alert_fired",
         What::AlertEnded { .. } => "alert_ended",
+        // And this in `campaigns`.
+        What::AttemptEnded { .. } => "attempt_ended",
     }
 }
 

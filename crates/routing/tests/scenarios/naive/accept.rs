@@ -108,7 +108,8 @@ impl Judge {
             Command::RemoveTrunk { .. }
             | Command::RemovePhone { .. }
             | Command::RemoveFlow { .. }
-            | Command::RemoveTeam { .. } => {
+            | Command::RemoveTeam { .. }
+            | Command::RemoveCampaign { .. } => {
                 unreachable!("histories have neither: they decide nothing in the queue")
             }
             Command::Accept { offer, contact } => self.connects(*offer, *contact),

@@ -302,7 +302,8 @@ impl Judge {
             Command::RemoveTrunk { .. }
             | Command::RemovePhone { .. }
             | Command::RemoveFlow { .. }
-            | Command::RemoveTeam { .. } => {
+            | Command::RemoveTeam { .. }
+            | Command::RemoveCampaign { .. } => {
                 unreachable!("histories have neither: they decide nothing in the queue")
             }
             Command::ExpireDue => self.expire(),

@@ -382,6 +382,7 @@ prop_compose! {
         phones in named(&["desk", "amy", "7"], extras(Kind::Phone)),
         teams in proptest::collection::vec(extras(Kind::Team), TEAMS.len()),
         steps in proptest::collection::vec(proptest::collection::vec(step(), 0..4), FLOWS.len()),
+        campaigns in named(&["spring", "b2b"], (one_of(QUEUES), one_of(CALENDARS), one_of(FLOWS), 1..=9_u64)),
     ) -> Whole {
         let site = |(site, ((weight, contacts_max), region)): (&&str, ((u16, Option<u32>), Name))| {
             let (region, weight) = (Some(region), Some(weight));
@@ -435,7 +436,15 @@ prop_compose! {
         let teams = TEAMS.iter().zip(teams).map(team).collect();
         let flow = |(name, steps): (&&str, Vec<Values>)| flow(name, steps, &there, &calendars);
         let flows = FLOWS.iter().zip(steps).map(flow).collect();
-        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams }
+        let campaign = |(name, (queue, hours, flow, tries)): (Name, (Name, Name, Name, u64))| {
+            let names = [("name", &name), ("queue", &queue), ("hours", &hours), ("flow", &flow)];
+            let mut values: Values = names.map(|(key, name)| (key.to_owned(), name.as_str().into())).into();
+            values.insert("tries_max".to_owned(), settings::Value::Whole(tries));
+            let entry = settings::CampaignEntry::checked(&values).expect("a campaign");
+            (there.contains(&queue) && calendars.contains_key(&hours)).then_some((name, entry))
+        };
+        let campaigns = campaigns.into_iter().filter_map(campaign).collect();
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams, campaigns }
     }
 }
 
@@ -573,6 +582,7 @@ proptest! {
         expected.phones.extend(second.phones);
         expected.flows.extend(second.flows);
         expected.teams.extend(second.teams);
+        expected.campaigns.extend(second.campaigns);
         prop_assert_eq!(Whole::of(&state, TENANT), expected);
     }
 

@@ -257,7 +257,8 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
     }
     let stage = machine.conversations().get(&leg.contact).map(|row| &row.stage);
     let has_somebody = machine.queue().contacts().contains(&leg.contact)
-        || matches!(stage, Some(Stage::Outside(_)));
+        || matches!(stage, Some(Stage::Outside(_)))
+        || super::campaigns::judge::is_called_ahead(machine, leg.contact);
     if has_somebody == is.is_some_and(is_alone) {
         return Some(format!("lost: {id} is {:?} with {stage:?}", is.map(|it| &it.state)));
     }
@@ -343,7 +344,9 @@ fn length_ms(visit: &Visit) -> Option<u64> {
     let sounds: usize = speech.phrases.iter().map(|it| it.prompts(language).len()).sum();
     let end_ms = match speech.end {
         SpeechEnd::GoesOn => 0,
-        SpeechEnd::Pause { ms } | SpeechEnd::Record { ms } => u64::from(ms),
+        SpeechEnd::Pause { ms } | SpeechEnd::Record { ms } | SpeechEnd::Greeting { ms } => {
+            u64::from(ms)
+        }
     };
     Some(sounds as u64 * SOUND_MS + end_ms)
 }

@@ -1,0 +1,185 @@
+//! What the people hear whom a campaign calls, and what its agents' phones are asked.
+
+use tandem_cluster::{
+    campaigns::{
+        CampaignCommand, Decision, Switch,
+        attempt::{Attempt, Stage},
+    },
+    command::Outcome,
+    ids::LegId,
+};
+use tandem_routing::{
+    command::{Command as QueueCommand, Readiness},
+    name::CallerNumber,
+    settings::Kind,
+};
+
+use crate::{
+    calling_out,
+    world::{
+        World,
+        agents::OUTSIDE,
+        campaigns::lead,
+        center::NUMBER,
+        checks::assert_talks,
+        log::{TENANT, name},
+        ua::{Reaction, State},
+    },
+};
+
+const ANN: &str = "+4950100001";
+
+/// Only amy is ready.
+fn center() -> World {
+    let mut world = calling_out::center();
+    ready(&mut world, "bob", Readiness::NotReady(None));
+    world
+}
+
+fn ready(world: &mut World, agent: &str, to: Readiness) {
+    world.queue(QueueCommand::SetReadiness { tenant: TENANT, agent: name(agent), to }).unwrap();
+}
+
+fn until_stage(world: &mut World, is_it: fn(Stage) -> bool) -> Attempt {
+    let find =
+        |world: &World| world.log.machine.attempts().iter().find(|row| is_it(row.stage)).cloned();
+    world.expect(30_000, "an attempt comes to its stage", |world| find(world).is_some());
+    find(world).unwrap()
+}
+
+fn leg_of(attempt: &Attempt) -> LegId {
+    attempt.call.unwrap().leg
+}
+
+fn results(world: &World) -> Vec<&'static str> {
+    world.dialling.disk.records("spring").iter().map(|record| record.result.word()).collect()
+}
+
+fn decide(world: &mut World, attempt: &Attempt, decision: Decision) -> Outcome {
+    world.command(
+        CampaignCommand::Decide {
+            tenant: TENANT,
+            agent: name("amy"),
+            contact: attempt.contact,
+            decision,
+        }
+        .into(),
+    )
+}
+
+// Goal: a lead in preview is called only when the agent says so. A register that comes meanwhile keeps the call back (S4).
+#[test]
+fn a_preview_waits_for_the_agent() {
+    let mut world = center();
+    world.start_campaign(
+        "spring",
+        r#""mode": "preview""#,
+        ["+4950100003", "+4950100002", ANN].map(|number| lead(&[number])).into(),
+    );
+    let is_preview = |stage| matches!(stage, Stage::Preview(_));
+    let skipped = until_stage(&mut world, is_preview);
+    decide(&mut world, &skipped, Decision::Skip).unwrap();
+    assert!(decide(&mut world, &skipped, Decision::Call).is_err());
+    let registered = until_stage(&mut world, is_preview);
+    world.load_register("national", &["+4950100002"]);
+    world.configure(Kind::Tenant, "default", r#"{"do_not_call_lists": ["national"]}"#);
+    decide(&mut world, &registered, Decision::Call).unwrap();
+    let ann = until_stage(&mut world, is_preview);
+    assert_eq!((ann.number().expose(), world.see(OUTSIDE).calls.len()), (ANN, 0));
+    decide(&mut world, &ann, Decision::Call).unwrap();
+    until_stage(&mut world, |stage| stage == Stage::Talking);
+    world.run(1_000);
+    assert_talks(&world);
+}
+
+// Goal: the shortest ring counts from when the phone rings, behind a slow network, and holds although the agent hangs up.
+#[test]
+fn the_shortest_ring_is_kept() {
+    for agent_stays in [true, false] {
+        let mut world = center();
+        world.ua(OUTSIDE).plan.invited = Reaction::Rings(6_000);
+        world.start_campaign("spring", r#""ring_ms": 15000"#, vec![lead(&[ANN])]);
+        world.expect(5_000, "the lead is called", |world| world.see(OUTSIDE).open() == 1);
+        let rings_from = world.now + 6_000;
+        if !agent_stays {
+            world.run(1_000);
+            world.ua("amy").hang_up();
+        }
+        world.expect(40_000, "the call is given up", |world| world.see(OUTSIDE).open() == 0);
+        assert!(
+            (15_000..17_000).contains(&(world.now - rings_from)),
+            "{} ms",
+            world.now - rings_from
+        );
+        world.run(2_000);
+        assert_eq!(results(&world), ["not-answered"]);
+    }
+}
+
+// Goal: a person whose agent is gone hears who has called. Their key bars all their numbers, for other campaigns too.
+#[test]
+fn an_abandoned_call_hears_the_message() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 3_000);
+    world.start_campaign(
+        "spring",
+        r#""retry_abandoned_ms": 1000"#,
+        vec![lead(&[ANN, "+4950100002"])],
+    );
+    until_stage(&mut world, |stage| matches!(stage, Stage::Ringing(_)));
+    world.ua("amy").hang_up();
+    let attempt = until_stage(&mut world, |stage| stage == Stage::Hearing);
+    assert!(world.now - world.see(OUTSIDE).call().answered.unwrap() <= 2_000);
+    world.run(500);
+    assert!(world.type_keys(OUTSIDE, "9", 0));
+    world.expect(20_000, "it hangs up", |world| world.see(OUTSIDE).call().state == State::Over);
+    let sounds = world.sounds_of(leg_of(&attempt));
+    assert!(
+        sounds.starts_with("campaign-nobody-free") && sounds.ends_with("campaign-opted-out"),
+        "{sounds}"
+    );
+    assert!(world.log.machine.has_opted_out(TENANT, &CallerNumber::new("+4950100002")));
+    world.start_campaign("summer", r#""mode": "progressive""#, vec![lead(&["+4950100002"])]);
+    world.run(20_000);
+    assert_eq!((results(&world), world.see(OUTSIDE).calls.len()), (vec!["abandoned"], 1));
+}
+
+// Goal: an agent who meets a machine takes the next caller at once, while the machine gets the message.
+#[test]
+fn a_machine_gets_the_message() {
+    let mut world = center();
+    world.start_campaign("spring", r#""machine_message": ["thank-you"]"#, vec![lead(&[ANN])]);
+    let attempt = until_stage(&mut world, |stage| stage == Stage::Talking);
+    world.ua("carol").invite(NUMBER);
+    world.run(500);
+    decide(&mut world, &attempt, Decision::Machine).unwrap();
+    world.expect(1_500, "amy talks with carol", |world| {
+        world.connected() == 1
+            && world.log.machine.queue().contacts().iter().all(|row| !row.is_placed())
+    });
+    world.expect(20_000, "the attempt is over", |world| world.log.machine.attempts().is_empty());
+    assert!(world.sounds_of(leg_of(&attempt)).ends_with("thank-you"));
+    assert_eq!(results(&world), ["machine"]);
+    assert_eq!(world.log.machine.campaigns().iter().next().unwrap().period.answered, 0);
+}
+
+// Goal: a campaign with leads to call is removed neither by a file, nor while it runs.
+#[test]
+fn leads_are_not_removed_in_passing() {
+    let mut world = center();
+    ready(&mut world, "amy", Readiness::NotReady(None));
+    world.start_campaign("spring", r#""mode": "progressive""#, vec![lead(&[ANN])]);
+    let (tenant, campaign) = (TENANT, || name("spring"));
+    assert!(
+        world.command(CampaignCommand::Remove { tenant, campaign: campaign() }.into()).is_err()
+    );
+    world
+        .command(
+            CampaignCommand::Switch { tenant, campaign: campaign(), to: Switch::Paused }.into(),
+        )
+        .unwrap();
+    assert!(world.queue(QueueCommand::RemoveCampaign { tenant, campaign: campaign() }).is_err());
+    assert!(world.queue(QueueCommand::RemoveQueue { tenant, queue: name("sales") }).is_err());
+    world.command(CampaignCommand::Remove { tenant, campaign: campaign() }.into()).unwrap();
+    assert!(world.log.machine.campaigns().is_empty());
+}

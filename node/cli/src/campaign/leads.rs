@@ -1,0 +1,180 @@
+//! `campaign import` and `campaign add`. A file is read here and sent in parts, so its size costs no node any memory.
+
+use std::{
+    fs::File,
+    io::{self, Read},
+    path::PathBuf,
+    time::Duration,
+};
+
+use clap::Args;
+use jiff::{Timestamp, tz::TimeZone};
+use tandem_node::{
+    leads::{Hints, LeadFile, LeftOut, REMARKS_MAX, Report},
+    planning::DateOrder,
+    rpc::campaigns_client::CampaignsClient,
+};
+use tandem_proto::api::v1 as api;
+
+use crate::{
+    CliError,
+    connect::Session,
+    moments,
+    output::{self, Form},
+};
+
+/// A node takes one part of a file within this time.
+const PART_WITHIN: Duration = Duration::from_secs(60);
+/// Lines that are named for each reason. `--output json` has more.
+const REMARKS_SHOWN: usize = 10;
+
+#[derive(Debug, Args)]
+pub(super) struct Import {
+    /// Name of the campaign.
+    campaign: String,
+    /// The file, or - for standard input.
+    file: PathBuf,
+    /// Country by whose rules numbers without + are read, as DE [default: the tenant's dial region].
+    #[arg(long, value_name = "REGION")]
+    dial_region: Option<String>,
+    /// What a column holds, if its title is not understood. The roles are number, name, first-name, last-name, reference, zone,
+    /// consent, consent-ends, do-not-call, attribute and ignore. A column without a title is named by its place, from 1.
+    #[arg(long, value_name = "ROLE=TITLE")]
+    column: Vec<String>,
+    /// How a date such as 03/04/2028 is meant, if the file leaves that open.
+    #[arg(long, value_name = "ORDER", value_parser = ["day-first", "month-first"])]
+    dates: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Add {
+    /// Name of the campaign.
+    campaign: String,
+    /// The person's numbers, which are tried in turn.
+    #[arg(required = true)]
+    numbers: Vec<String>,
+    /// The person's name.
+    #[arg(long)]
+    name: Option<String>,
+    /// What your own systems call this person.
+    #[arg(long)]
+    reference: Option<String>,
+    /// Their time zone, as America/Chicago [default: the campaign's zones].
+    #[arg(long)]
+    zone: Option<String>,
+    /// Where they have agreed to be called.
+    #[arg(long, value_name = "SOURCE")]
+    consent: Option<String>,
+    /// When that consent ends, as 2028-01-01.
+    #[arg(long, value_name = "TIME", value_parser = moments::from)]
+    consent_ends: Option<Timestamp>,
+    /// Something that the agent sees, and that a flow can use.
+    #[arg(long, value_name = "TITLE=VALUE", value_parser = attribute)]
+    attribute: Vec<api::LeadAttribute>,
+}
+
+fn attribute(text: &str) -> Result<api::LeadAttribute, String> {
+    let (title, value) = text.split_once('=').ok_or("write it as TITLE=VALUE")?;
+    Ok(api::LeadAttribute { title: title.to_owned(), value: value.to_owned() })
+}
+
+impl Add {
+    pub(super) async fn run(self, session: &Session, form: Form) -> Result<(), CliError> {
+        let lead = api::Lead {
+            numbers: self.numbers,
+            name: self.name.unwrap_or_default(),
+            reference: self.reference.unwrap_or_default(),
+            time_zone: self.zone.unwrap_or_default(),
+            consent_source: self.consent.unwrap_or_default(),
+            consent_ends_utc_ms: self
+                .consent_ends
+                .map_or(0, |ends| moments::utc_ms(Some(ends)).max(1)),
+            attributes: self.attribute,
+            has_opted_out: false,
+        };
+        let request = api::AddLeadsRequest {
+            campaign: self.campaign,
+            leads: vec![lead],
+            dial_region: String::new(),
+            tenant: session.tenant(),
+        };
+        let reply = session.change(&request, CampaignsClient::add_leads).await?;
+        let remarks: Vec<String> =
+            reply.remarks.iter().map(|remark| format!("the lead {}", remark.text)).collect();
+        if reply.added == 0 {
+            return Err(CliError::Refused(format!("{}; it was not added", remarks.join("; "))));
+        }
+        remarks.iter().for_each(|remark| output::say(remark));
+        output::print(form, &reply, |_| "added".to_owned())
+    }
+}
+
+impl Import {
+    pub(super) async fn run(self, mut session: Session, form: Form) -> Result<(), CliError> {
+        let unreadable = |why: String, added: u64| {
+            CliError::Refused(format!("{}: {why}; {added} leads were added", self.file.display()))
+        };
+        let source: Box<dyn Read> = match self.file.as_os_str() == "-" {
+            true => Box::new(io::stdin()),
+            false => {
+                Box::new(File::open(&self.file).map_err(|error| unreadable(error.to_string(), 0))?)
+            }
+        };
+        let dates =
+            DateOrder::named(self.dates.as_deref().unwrap_or_default()).map_err(CliError::Local)?;
+        let hints = Hints { zone: TimeZone::system(), dates, columns: self.column.clone() };
+        let mut file = LeadFile::open(source, hints).map_err(|why| unreadable(why, 0))?;
+        let mut report = Report::default();
+        session.allow(PART_WITHIN);
+        while let Some(batch) =
+            file.next_batch(&mut report).map_err(|why| unreadable(why, report.added()))?
+        {
+            let request = api::AddLeadsRequest {
+                campaign: self.campaign.clone(),
+                leads: batch.leads,
+                dial_region: self.dial_region.clone().unwrap_or_default(),
+                tenant: session.tenant(),
+            };
+            let reply = session.change(&request, CampaignsClient::add_leads).await.inspect_err(|_| {
+                if report.added() > 0 {
+                    output::say(&format!("the import has broken off after {} leads; repeat it, and those are left out as doubles", report.added()));
+                }
+            })?;
+            report.add(reply, &batch.lines);
+        }
+        let reply = report.into_reply(file.notes());
+        output::print(form, &reply, summary)?;
+        if reply.added == 0 && !reply.left_out.contains_key(LeftOut::Double.word()) {
+            return Err(CliError::Refused(format!(
+                "{} has no lead that may be called",
+                self.file.display()
+            )));
+        }
+        Ok(())
+    }
+}
+
+fn summary(reply: &api::LeadsReply) -> String {
+    let mut lines: Vec<String> =
+        reply.notes.iter().map(|note| format!("columns for {note}")).collect();
+    let mut add = |reason: &str, heading: String| {
+        let own: Vec<_> = reply.remarks.iter().filter(|remark| remark.reason == reason).collect();
+        if !reason.is_empty() || !own.is_empty() {
+            lines.push(heading);
+        }
+        lines.extend(
+            own.iter()
+                .take(REMARKS_SHOWN)
+                .map(|remark| format!("  line {} {}", remark.line, remark.text)),
+        );
+        if own.len() > REMARKS_SHOWN {
+            lines.push(format!("  and more; `--output json` names up to {REMARKS_MAX} lines"));
+        }
+    };
+    for (reason, count) in &reply.left_out {
+        add(reason, format!("{count} left out as {reason}:"));
+    }
+    add("", "added with fewer numbers:".to_owned());
+    lines.push(format!("{} leads added", reply.added));
+    lines.join("\n")
+}

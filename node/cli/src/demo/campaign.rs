@@ -1,0 +1,54 @@
+//! The demo's campaign, and the carrier behind which its made-up customers answer.
+
+use std::{fmt::Write, fs, net::SocketAddr};
+
+use anyhow::Result;
+use tandem_phone::{AfterAnswer, AnswerPolicy, Phone, PhoneConfig, World};
+
+use super::sites::{Place, SITES};
+
+/// They are in a range that is reserved for drama.
+const LEADS: usize = 1_000;
+const FIRST_NAMES: [&str; 7] = ["Alex", "Bea", "Chris", "Dana", "Eli", "Fran", "Gil"];
+const LAST_NAMES: [&str; 5] = ["Archer", "Baker", "Carter", "Draper", "Elder"];
+const PLANS: [&str; 3] = ["Basic", "Family", "Premium"];
+
+fn carrier(place: &Place) -> SocketAddr {
+    place.address(SITES.len(), 50, 5060)
+}
+
+/// Makes the campaign. It is small, so that the callers of the drills still find agents.
+pub(super) async fn found(place: &Place) -> Result<()> {
+    let mut leads = "Name,Phone,Consent,Plan\n".to_owned();
+    for at in 0..LEADS {
+        let (first, last) =
+            (FIRST_NAMES[at % FIRST_NAMES.len()], LAST_NAMES[at % LAST_NAMES.len()]);
+        writeln!(leads, "{first} {last},+447700900{at:03},contract,{}", PLANS[at % PLANS.len()])?;
+    }
+    fs::write(place.dir.join("leads.csv"), leads)?;
+    for words in [
+        &format!("trunk put customers --host {} --outbound", carrier(place)),
+        "tenant set default --outside-number +447700900",
+        "campaign put renewals --queue billing --keep-free 3 --calls-max 2 --needs-consent --machine-message thank-you",
+        "campaign import renewals leads.csv",
+    ] {
+        place.tandem(&Vec::from_iter(words.split(' '))).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn start(place: &Place, world: &World) -> Result<Phone> {
+    let policy = AnswerPolicy::Answer {
+        ring_after_ms: 500,
+        answer_after_ms: 6_000,
+        then: AfterAnswer::HangUpAfter { talk_ms: 30_000 },
+    };
+    let customers = world
+        .phone(PhoneConfig {
+            lines: 16,
+            ..PhoneConfig::new("customers", "customers", carrier(place)).with_policy(policy)
+        })
+        .await?;
+    place.tandem(&["campaign", "start", "renewals"]).await?;
+    Ok(customers)
+}

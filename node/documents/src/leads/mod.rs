@@ -1,0 +1,290 @@
+//! Reads a campaign's leads from a spreadsheet as people save it (`docs/operating/leads.md`).
+
+mod layout;
+#[cfg(test)]
+mod tests;
+mod zones;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io::Read,
+};
+
+use jiff::tz::TimeZone;
+use tandem_proto::api::v1 as api;
+
+use self::layout::{Layout, Role};
+pub use self::zones::{check_zones, zone_named};
+use crate::{
+    lines::{self, Line},
+    pieces::Rows,
+    planning::{
+        DateOrder,
+        columns::{cell, plain},
+        quoted,
+        times::{Moment, Spelling, Spelt},
+        utc_ms,
+    },
+};
+
+/// Leads in one request to the API.
+/// At the limit: refused. The command line sends a file in parts.
+pub const LEADS_PER_REQUEST_MAX: usize = 10_000;
+/// Leads that an import names, because it has left them out or they have lost a number.
+/// At the limit: further ones are only counted.
+pub const REMARKS_MAX: usize = 10_000;
+/// How a cell says no, without letter case and signs.
+const NO: &str = "no n false f 0 null nein falsch non faux нет ложь";
+/// How else a cell begins that gives no consent.
+const REFUSALS: &str = "not none never na unknown withdrawn revoked refused declined denied expired pending optout optedout opted unsubscribed dnc do \
+                        kein keine widerrufen";
+
+/// Why a lead is not added.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LeftOut {
+    Double,
+    Barred,
+    OptedOut,
+    NoConsent,
+    Unreadable,
+}
+
+impl LeftOut {
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Double => "double",
+            Self::Barred => "barred",
+            Self::OptedOut => "opted-out",
+            Self::NoConsent => "no-consent",
+            Self::Unreadable => "unreadable",
+        }
+    }
+}
+
+/// Adds up what has become of leads.
+#[derive(Debug, Default)]
+pub struct Report {
+    added: u64,
+    left_out: BTreeMap<String, u64>,
+    remarks: Vec<api::LeadRemark>,
+}
+
+impl Report {
+    pub const fn count_added(&mut self, leads: usize) {
+        self.added += leads as u64;
+    }
+
+    /// The text goes on from "line 7".
+    pub fn leave_out(&mut self, line: u64, why: LeftOut, text: String) {
+        *self.left_out.entry(why.word().to_owned()).or_default() += 1;
+        self.keep(api::LeadRemark { line, reason: why.word().to_owned(), text });
+    }
+
+    /// Says something about a lead that is added all the same.
+    pub fn remark(&mut self, line: u64, text: String) {
+        self.keep(api::LeadRemark { line, reason: String::new(), text });
+    }
+
+    fn keep(&mut self, remark: api::LeadRemark) {
+        if self.remarks.len() < REMARKS_MAX {
+            self.remarks.push(remark);
+        }
+    }
+
+    /// Adds a node's reply about the leads of these lines.
+    pub fn add(&mut self, reply: api::LeadsReply, lines: &[u64]) {
+        self.added += reply.added;
+        for (reason, count) in reply.left_out {
+            *self.left_out.entry(reason).or_default() += count;
+        }
+        for remark in reply.remarks {
+            let line =
+                lines.get((remark.line as usize).wrapping_sub(1)).copied().unwrap_or_default();
+            self.keep(api::LeadRemark { line, ..remark });
+        }
+    }
+
+    #[must_use]
+    pub const fn added(&self) -> u64 {
+        self.added
+    }
+
+    #[must_use]
+    pub fn into_reply(mut self, notes: Vec<String>) -> api::LeadsReply {
+        self.remarks.sort_by_key(|remark| remark.line);
+        api::LeadsReply { added: self.added, left_out: self.left_out, remarks: self.remarks, notes }
+    }
+}
+
+/// What a file does not say itself.
+#[derive(Debug, Clone)]
+pub struct Hints {
+    /// That of a consent's end, for a lead without a zone.
+    pub zone: TimeZone,
+    pub dates: Option<DateOrder>,
+    /// As `number=Home`.
+    pub columns: Vec<String>,
+}
+
+/// Leads whose numbers are still as the file has them, each with its line.
+#[derive(Debug, Default)]
+pub struct Batch {
+    pub lines: Vec<u64>,
+    pub leads: Vec<api::Lead>,
+}
+
+/// A file of leads that is being read.
+#[derive(Debug)]
+pub struct LeadFile<R> {
+    rows: Rows<R>,
+    unread: Vec<Line>,
+    layout: Layout,
+    hints: Hints,
+    /// The [`last_digits`] of the numbers that earlier rows have marked as not to be called.
+    marked: BTreeSet<u32>,
+}
+
+impl<R: Read> LeadFile<R> {
+    /// Finds out what the columns are.
+    ///
+    /// # Errors
+    /// Why no lead can be read from the file.
+    pub fn open(source: R, hints: Hints) -> Result<Self, String> {
+        let (mut rows, mut unread) = (Rows::new(source), Vec::new());
+        while unread.is_empty() {
+            unread = rows.next_rows().map_err(|error| error.to_string())?.ok_or("it is empty")?;
+        }
+        let layout = Layout::find(&mut unread, &hints.columns)?;
+        Ok(Self { rows, unread, layout, hints, marked: BTreeSet::new() })
+    }
+
+    /// Which column is taken for what.
+    #[must_use]
+    pub fn notes(&self) -> Vec<String> {
+        self.layout.notes()
+    }
+
+    /// The next leads, as many as one request takes; `None` at the end. Lines that give no lead are reported.
+    ///
+    /// # Errors
+    /// Why the rest of the file cannot be read.
+    pub fn next_batch(&mut self, report: &mut Report) -> Result<Option<Batch>, String> {
+        if self.unread.is_empty() {
+            let Some(rows) = self.rows.next_rows().map_err(|error| error.to_string())? else {
+                return Ok(None);
+            };
+            self.unread = rows;
+        }
+        let ends = self.unread.iter().map(|line| self.layout.cell(line, Role::ConsentEnds));
+        let spelling = Spelling::of_column(
+            ends.filter_map(|text| Some((text, Spelt::read(text)?))),
+            self.hints.dates,
+        )?;
+        let later = self.unread.split_off(self.unread.len().min(self.layout.rows_per_request()));
+        let mut batch = Batch::default();
+        for line in std::mem::replace(&mut self.unread, later) {
+            if self.layout.is_head(&line) {
+                continue;
+            }
+            match self.lead(&line, spelling) {
+                Ok(lead) => {
+                    batch.lines.push(line.number as u64);
+                    batch.leads.push(lead);
+                }
+                Err((why, text)) => report.leave_out(line.number as u64, why, text),
+            }
+        }
+        Ok(Some(batch))
+    }
+
+    fn lead(&mut self, line: &Line, spelling: Spelling) -> Result<api::Lead, (LeftOut, String)> {
+        let layout = &self.layout;
+        let unreadable = |text| (LeftOut::Unreadable, text);
+        // Its consent or its zone would be read from the wrong column.
+        if layout.is_shifted(line) {
+            return Err(unreadable("has more cells than the table has titles; put a cell that contains the separator in quotation marks".to_owned()));
+        }
+        let numbers = layout.cells(line, Role::Number).flat_map(|text| text.split([';', '|']));
+        let numbers: Vec<String> =
+            numbers.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()).collect();
+        let ends = || numbers.iter().filter_map(|number| last_digits(number));
+        if layout.cells(line, Role::DoNotCall).any(|text| !says_no(text)) {
+            self.marked.extend(ends());
+            return Ok(api::Lead { numbers, has_opted_out: true, ..<_>::default() });
+        }
+        if ends().any(|end| self.marked.contains(&end)) {
+            return Err((
+                LeftOut::OptedOut,
+                "has the number of a lead who is marked as not to be called".to_owned(),
+            ));
+        }
+        if let Some(refusal) = layout.cells(line, Role::Consent).find(|text| refuses_consent(text))
+        {
+            return Err((LeftOut::NoConsent, format!("has {} as its consent", quoted(refusal))));
+        }
+        let joined = |roles: &[Role]| {
+            roles.iter().flat_map(|role| layout.cells(line, *role)).collect::<Vec<_>>().join(" ")
+        };
+        let time_zone = layout.cell(line, Role::Zone);
+        let attribute = |(column, title): (usize, &str)| {
+            let value = unguarded(cell(line, Some(column)));
+            (!value.is_empty())
+                .then(|| api::LeadAttribute { title: title.to_owned(), value: value.to_owned() })
+        };
+        Ok(api::Lead {
+            numbers,
+            has_opted_out: false,
+            name: joined(&[Role::FirstName, Role::Name, Role::LastName]),
+            reference: joined(&[Role::Reference]),
+            time_zone: time_zone.to_owned(),
+            consent_source: joined(&[Role::Consent]),
+            consent_ends_utc_ms: self
+                .consent_end(layout.cell(line, Role::ConsentEnds), time_zone, spelling)
+                .map_err(unreadable)?,
+            attributes: layout.attributes().filter_map(attribute).collect(),
+        })
+    }
+
+    /// 0 for an empty cell.
+    fn consent_end(&self, text: &str, zone: &str, spelling: Spelling) -> Result<u64, String> {
+        if text.is_empty() {
+            return Ok(0);
+        }
+        let at = match Spelt::read(text).and_then(|spelt| spelling.moment(spelt)) {
+            Some(Moment::Exact(at)) => Some(at),
+            Some(Moment::OnTheClock(time)) => zone_named(zone)
+                .map_or(self.hints.zone.clone(), |(_, zone)| zone)
+                .to_timestamp(time)
+                .ok(),
+            None => None,
+        };
+        at.map(utc_ms).ok_or_else(|| {
+            format!("has {} as the end of its consent, which is no date", quoted(text))
+        })
+    }
+}
+
+fn says_no(text: &str) -> bool {
+    text.chars().all(|sign| matches!(sign, '-' | '–' | '—'))
+        || NO.split(' ').any(|no| no == plain(text))
+}
+
+fn refuses_consent(text: &str) -> bool {
+    let mut words = text.split([' ', ',', ';', ':']).map(plain);
+    let first = words.next().unwrap_or_default();
+    let is_opt_in = first == "opted" && words.next().is_some_and(|word| word == "in");
+    says_no(text)
+        || !is_opt_in && NO.split(' ').chain(REFUSALS.split_whitespace()).any(|no| no == first)
+}
+
+/// The end of a number, which its spellings have in common.
+fn last_digits(number: &str) -> Option<u32> {
+    let digits: String = number.chars().filter(char::is_ascii_digit).collect();
+    digits[digits.len().saturating_sub(9)..].parse().ok()
+}
+
+/// Without the apostrophe by which an export has kept a cell from being a formula.
+fn unguarded(text: &str) -> &str {
+    text.strip_prefix('\'').filter(|rest| lines::is_formula(rest)).unwrap_or(text)
+}

@@ -1,0 +1,132 @@
+use super::*;
+
+fn read_with(bytes: &[u8], columns: &[&str]) -> Result<(Vec<api::Lead>, Vec<String>), String> {
+    let hints = Hints {
+        zone: TimeZone::UTC,
+        dates: None,
+        columns: columns.iter().map(|text| (*text).to_owned()).collect(),
+    };
+    let (mut file, mut report, mut leads) =
+        (LeadFile::open(bytes, hints)?, Report::default(), Vec::new());
+    while let Some(batch) = file.next_batch(&mut report)? {
+        leads.extend(batch.leads);
+    }
+    let remarks = report.into_reply(Vec::new()).remarks.into_iter();
+    Ok((leads, remarks.map(|remark| format!("{} {}", remark.line, remark.reason)).collect()))
+}
+
+fn numbers(text: &str, columns: &[&str]) -> Result<String, String> {
+    let (leads, _) = read_with(text.as_bytes(), columns)?;
+    Ok(leads.iter().map(|lead| lead.numbers.join("&")).collect::<Vec<_>>().join(" "))
+}
+
+// Goal: the numbers are found under any separator, below headings, and beside other columns with many digits.
+#[test]
+fn numbers_are_found() {
+    for text in [
+        "+441000001\n+441000002\n",
+        "Phone\n'+441000001\n\"+441000002\"",
+        "Phone campaign\nPhone\n+441000001\n+441000002",
+        "sep=;\nPhone list, May;;\nExported 2027-01-04;;\n\nKundennummer;Name;TELEFON\n1000234;A;+441000001\n1000235;B;+441000002",
+        "Account\tMobile phone\tPhone type\tFax\n1000234\t+441000001\tcell\t+449000001\n1000235\t+441000002\tcell\t+449000002",
+        "Ann,1000234,+441000001\nBob,1000235,+441000002",
+        "Who|Home\nAnn|+441000001\nWho|Home\nBob|+441000002",
+        "#,Hotel,Phone,Phone ID\n1,1000234,+441000001,7000001\n2,1000235,+441000002,7000002",
+    ] {
+        assert_eq!(numbers(text, &[]).as_deref(), Ok("+441000001 +441000002"), "{text}");
+    }
+    assert_eq!(
+        numbers("Phone 1,Phone 2\n0201000001,0201000002\n,0201000003", &[]).as_deref(),
+        Ok("0201000001&0201000002 0201000003")
+    );
+    assert_eq!(
+        numbers("Home,Work\n0201000001,0201000002", &["number=work"]).as_deref(),
+        Ok("0201000002")
+    );
+    assert_eq!(numbers("0201000001,0201000002", &["number=1"]).as_deref(), Ok("0201000001"));
+}
+
+// Goal: a file that would call the wrong numbers is refused with its cause.
+#[test]
+fn faults_are_named() {
+    for (text, columns, cause) in [
+        ("", &[][..], "empty"),
+        ("Name,Phone\n", &[], "no lead below"),
+        ("Name,Account\nAnn,2025550143", &[], "--column number=TITLE"),
+        ("2025550143,2025550144", &[], "--column number=TITLE"),
+        ("Name,Phone\nAnn,2025550143", &["zone=Region"], "no column \"Region\""),
+        ("Name,Phone\nAnn,2025550143", &["Phone"], "ROLE=TITLE"),
+        ("Phone,Consent ends\n2025550143,03/04/2028", &[], "--dates"),
+        ("PK\u{3}\u{4}", &[], "save it as CSV"),
+    ] {
+        let said = numbers(text, columns).unwrap_err();
+        assert!(said.contains(cause), "{text}: {said}");
+    }
+}
+
+// Goal: a lead has all that its row says, and a row that forbids a call gives none.
+#[test]
+fn rows_become_leads() {
+    let text = "Last name,First name,ID,Phone,Time zone,Consent,Consent ends,DNC,Note\n\
+                Doe,Ann,7,2025550143,Eastern,web form,1.7.2028,no,'=1+1\n\
+                Roe,Bob,8,2025550144,,Withdrawn in May,,,\n\
+                Poe,Cy,9,2025550145,,yes,,opted out,\n\
+                Loe,Di,10,2025550146,,yes,soon,,\n\
+                Moe, Jr.,Ed,11,2025550147,,yes,,,note\n\
+                Poe,C.,12,1 202 555 0145,,yes,,,\n";
+    let (leads, remarks) = read_with(text.as_bytes(), &[]).unwrap();
+    let ends: jiff::Timestamp = "2028-07-01T04:00Z".parse().unwrap();
+    let ann = api::Lead {
+        numbers: vec!["2025550143".into()],
+        name: "Ann Doe".into(),
+        reference: "7".into(),
+        has_opted_out: false,
+        time_zone: "Eastern".into(),
+        consent_source: "web form".into(),
+        consent_ends_utc_ms: utc_ms(ends),
+        attributes: vec![api::LeadAttribute { title: "Note".into(), value: "=1+1".into() }],
+    };
+    let cy =
+        api::Lead { numbers: vec!["2025550145".into()], has_opted_out: true, ..<_>::default() };
+    assert_eq!(leads, [ann, cy]);
+    assert_eq!(remarks, ["3 no-consent", "5 unreadable", "6 unreadable", "7 opted-out"]);
+}
+
+// Goal: a refusal is seen under the titles that systems give it, and one of another channel is not.
+#[test]
+fn refusals_are_found_under_many_titles() {
+    let is_called = |title: &str, text: &str| {
+        let (leads, _) =
+            read_with(format!("Phone,{title}\n2025550143,{text}").as_bytes(), &[]).unwrap();
+        leads.iter().any(|lead| !lead.has_opted_out)
+    };
+    for title in ["DNC flag", "Phone opt-out", "DoNotCall__c", "Do not allow Phone Calls"] {
+        assert_eq!((is_called(title, "no"), is_called(title, "yes")), (true, false), "{title}");
+    }
+    for title in ["Marketing consent", "Phone consent", "Opted in"] {
+        assert_eq!(
+            (is_called(title, "opted in"), is_called(title, "No, refused")),
+            (true, false),
+            "{title}"
+        );
+    }
+    assert!(is_called("Email opt-out", "yes") && is_called("SMS consent", "no"));
+}
+
+// Goal: a zone is never read without its summer time.
+#[test]
+fn zones_are_read() {
+    for text in ["EST", "Eastern Time (US & Canada)", "eastern standard time", "america/new york"] {
+        assert_eq!(zone_named(text).unwrap().0, "America/New_York", "{text}");
+    }
+    for text in ["UTC-5", "GMT", "Etc/GMT+5", "-05:00", "Springfield", ""] {
+        assert!(zone_named(text).is_err(), "{text}");
+    }
+}
+
+// Goal: a damaged file is read or refused.
+#[test]
+fn damaged_input() {
+    let sample = "Leads\nName;Phone;Zone;Consent ends\n\"Ann\nDoe\";+442079460001;CET;1.7.2028\nBob;020 7946 0002;;\n";
+    tandem_seed::survives_damage(sample.as_ref(), |bytes| read_with(bytes, &[]).is_ok());
+}

@@ -1,0 +1,146 @@
+//! The lead on an agent's desk, and what they decide about it.
+
+use tandem_cluster::{
+    access::Right,
+    campaigns::{
+        CampaignCommand, CampaignRejection, Decision,
+        attempt::{Attempt, Stage},
+        lead::Lead,
+    },
+    history::EndedContact,
+    ids::{AgentId, ContactId, TenantId},
+    machine::history_key,
+};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{entity::Agent, name::CallerNumber};
+use tonic::Status;
+
+use crate::{
+    api::{Api, change::refusal, contacts::contact_id, desk::find, name, read::View},
+    cluster::storage::{
+        GROUP, Store,
+        leads::{campaigns_of, numbers_beside},
+        row_at,
+    },
+};
+
+/// The attempt that an agent looks at or has, if it is in sight.
+fn attempt_of<'a>(view: View<'a>, agent: &Agent) -> Option<&'a Attempt> {
+    let of_call = || view.machine.attempt_of_contact(view.contact_of(agent)?);
+    let row = view.machine.preview_of(agent.id).or_else(of_call)?;
+    (row.tenant == view.tenant && view.campaign(&row.campaign).is_ok()).then_some(row)
+}
+
+fn shown(lead: &Lead) -> api::Lead {
+    let attribute = |(title, value): &(String, String)| api::LeadAttribute {
+        title: title.clone(),
+        value: value.clone(),
+    };
+    api::Lead {
+        numbers: lead.numbers.iter().map(|number| number.expose().to_owned()).collect(),
+        name: lead.name.clone(),
+        reference: lead.reference.clone(),
+        time_zone: lead.zone.clone().unwrap_or_default(),
+        consent_source: lead.consent_source.clone(),
+        consent_ends_utc_ms: lead.consent_ends.map_or(0, |ends| ends.0),
+        attributes: lead.attributes.iter().map(attribute).collect(),
+        has_opted_out: false,
+    }
+}
+
+impl Api {
+    pub(in crate::api) fn desk_lead(&self, view: View<'_>, agent: &Agent) -> Option<api::DeskLead> {
+        let (row, is_personal) = (attempt_of(view, agent)?, self.caller.has(Right::CallerNumbers));
+        let (stage, until) = match row.stage {
+            Stage::Preview(_) => ("preview", row.until),
+            Stage::Summoning | Stage::Ringing(_) | Stage::Connecting => ("calling", None),
+            Stage::Talking => ("talking", None),
+            Stage::Lost | Stage::Waiting | Stage::Hearing | Stage::Cancelled => return None,
+        };
+        Some(api::DeskLead {
+            contact: row.contact.to_string(),
+            campaign: row.campaign.to_string(),
+            stage: stage.to_owned(),
+            lead: is_personal.then(|| shown(&row.lead)),
+            number: if is_personal {
+                row.number().expose().to_owned()
+            } else {
+                row.number().to_string()
+            },
+            try_number: u32::from(row.progress.tries) + 1,
+            preview_left_ms: until.map(|until| until.since(view.now).0),
+            has_machine_message: !view
+                .machine
+                .campaign_rules(row.tenant, &row.campaign)
+                .machine_message
+                .is_empty(),
+            has_opted_out: row.has_opted_out,
+        })
+    }
+
+    pub(super) async fn decide_on_lead(&self, asked: api::DecideLeadRequest) -> Result<(), Status> {
+        let agent = name("agent", &asked.agent)?;
+        let decision = match asked.decision.as_str() {
+            "call" => Some(Decision::Call),
+            "skip" => Some(Decision::Skip),
+            "machine" => Some(Decision::Machine),
+            "opt-out" => None,
+            _ => {
+                return Err(Status::invalid_argument(
+                    "decision must be call, skip, machine or opt-out",
+                ));
+            }
+        };
+        let look = |view: View<'_>| {
+            let row = find(view, &agent)?;
+            let running = attempt_of(view, row)
+                .map(|attempt| (attempt.contact, attempt.lead.numbers.clone()));
+            Ok((view.tenant, running, row.id))
+        };
+        let (_, (tenant, running, agent_id)) =
+            self.look(&asked.tenant, api::Consistency::Linearizable.into(), look).await?;
+        let no_lead = || {
+            Status::failed_precondition(format!(
+                "{agent} has no lead on their desk; for an opt-out after the call, name its contact"
+            ))
+        };
+        let contact = match asked.contact.as_str() {
+            "" => running.as_ref().map(|(contact, _)| *contact).ok_or_else(no_lead)?,
+            named => contact_id(named)?,
+        };
+        let command = match (decision, running) {
+            (Some(decision), _) => CampaignCommand::Decide { tenant, agent, contact, decision },
+            (None, Some((own, numbers))) if own == contact => {
+                CampaignCommand::OptOut { tenant, contact: Some(contact), numbers }
+            }
+            (None, _) => {
+                let numbers = self
+                    .numbers_of_ended((tenant, contact), agent_id)
+                    .await?
+                    .ok_or_else(|| refusal(&CampaignRejection::LeadMustBeOnTheLine.into()))?;
+                CampaignCommand::OptOut { tenant, contact: Some(contact), numbers }
+            }
+        };
+        self.propose(command.into(), asked.idempotency_key).await.map(drop)
+    }
+
+    /// People hang up as soon as they have said that they want no further calls.
+    async fn numbers_of_ended(
+        &self,
+        (tenant, contact): (TenantId, ContactId),
+        agent: AgentId,
+    ) -> Result<Option<Vec<CallerNumber>>, Status> {
+        let campaigns = self.core()?.view(|replica, _| campaigns_of(&replica.0, tenant));
+        let read = move |store: &Store| {
+            let ended = row_at(store, &history_key(GROUP, contact), EndedContact::read)?
+                .map(|ended| ended.contact);
+            let theirs = ended.filter(|row| {
+                row.tenant == tenant && row.agent() == Some(agent) && row.caller.is_dialable()
+            });
+            theirs
+                .map(|row| Ok(Vec::from_iter(numbers_beside(store, &campaigns, &row.caller)?)))
+                .transpose()
+        };
+        Ok(self.read_history(read).await?.0)
+    }
+}

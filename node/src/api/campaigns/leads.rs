@@ -1,0 +1,444 @@
+//! Takes leads in: reads their numbers, leaves out those that may not be called and the doubles, and brings the rest into the log.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io::Cursor,
+    time::Instant,
+};
+
+use jiff::tz::TimeZone;
+use tandem_callcontrol::io::Screening;
+use tandem_cluster::{
+    audit::{Note, Thing, Verdict},
+    calls::conversation::Refusal,
+    campaigns::{
+        CampaignCommand, CampaignRejection, lead::Lead, rules::has_consent, stored::Stored,
+    },
+    command::Rejection,
+    ids::TenantId,
+    limits::{COMMAND_BYTES_MAX, LEAD_NUMBERS_MAX},
+};
+use tandem_numbers::{NumberError, Plan, Reader};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{
+    encode::append,
+    limits::LIST_CHANGES_MAX,
+    name::{CallerNumber, Name},
+    settings::{Ban, Value},
+    time::UtcMillis,
+};
+use tokio::sync::Mutex;
+use tonic::Status;
+
+use crate::{
+    api::{
+        Api, CHANGE_WITHIN, IMPORT_BYTES_MAX, change::outcome, paging::Look, read::View,
+        settings::documents::aside,
+    },
+    calendar::time_zone,
+    cluster::{
+        consensus::Then,
+        storage::{GROUP, Store, registers},
+    },
+    leads::{Hints, LEADS_PER_REQUEST_MAX, LeadFile, LeftOut, Report, zone_named},
+    planning::DateOrder,
+};
+
+/// Requests for one campaign take turns at a node, or each would refuse the other's command. Campaigns share these locks.
+static TURNS: [Mutex<()>; 16] = [const { Mutex::const_new(()) }; 16];
+
+/// A lead, with its place in the request from 1.
+struct Numbered {
+    place: u64,
+    lead: Lead,
+    has_opted_out: bool,
+}
+
+/// The campaign that gets the leads.
+struct Intake<'a> {
+    api: &'a Api,
+    /// As the request names it.
+    tenant_name: &'a str,
+    tenant: TenantId,
+    campaign: Name,
+    reader: Reader,
+}
+
+impl Api {
+    pub(super) async fn take_leads(
+        &self,
+        asked: api::AddLeadsRequest,
+    ) -> Result<api::LeadsReply, Status> {
+        if asked.leads.len() > LEADS_PER_REQUEST_MAX {
+            return Err(Status::invalid_argument(format!(
+                "send at most {LEADS_PER_REQUEST_MAX} leads at once; none was added"
+            )));
+        }
+        self.intake(&asked.tenant, &asked.campaign, &asked.dial_region)
+            .await?
+            .take(asked.leads)
+            .await
+    }
+
+    pub(super) async fn take_file_of_leads(
+        &self,
+        asked: api::ImportLeadsRequest,
+    ) -> Result<api::LeadsReply, Status> {
+        if asked.file.len() > IMPORT_BYTES_MAX {
+            return Err(Status::invalid_argument(format!(
+                "the file has more than {} MiB; import it with `tandem campaign import`",
+                IMPORT_BYTES_MAX >> 20
+            )));
+        }
+        let intake = self.intake(&asked.tenant, &asked.campaign, &asked.dial_region).await?;
+        let zone = match asked.time_zone.as_str() {
+            "" => TimeZone::UTC,
+            named => time_zone(named).map_err(Status::invalid_argument)?.1,
+        };
+        let hints = Hints {
+            zone,
+            dates: DateOrder::named(&asked.dates).map_err(Status::invalid_argument)?,
+            columns: asked.columns,
+        };
+        let unreadable = |why: String, added: u64| {
+            Status::invalid_argument(format!(
+                "the file cannot be read: {why}; {added} leads were added"
+            ))
+        };
+        let bytes = Cursor::new(asked.file);
+        let mut file =
+            aside(move || LeadFile::open(bytes, hints)).await?.map_err(|why| unreadable(why, 0))?;
+        let mut report = Report::default();
+        loop {
+            let batch;
+            (batch, file, report) =
+                aside(move || (file.next_batch(&mut report), file, report)).await?;
+            let Some(batch) = batch.map_err(|why| unreadable(why, report.added()))? else {
+                return Ok(report.into_reply(file.notes()));
+            };
+            report.add(intake.take(batch.leads).await?, &batch.lines);
+        }
+    }
+
+    async fn intake<'a>(
+        &'a self,
+        tenant_name: &'a str,
+        campaign: &str,
+        dial_region: &str,
+    ) -> Result<Intake<'a>, Status> {
+        let (tenant, campaign) = self.campaign_to_change(tenant_name, campaign).await?;
+        let reader = match dial_region {
+            "" => self.reader(tenant_name).await?,
+            region => Reader::of(
+                Plan::named(region)
+                    .map_err(|error| Status::invalid_argument(format!("dial_region: {error}")))?,
+            ),
+        };
+        Ok(Intake { api: self, tenant_name, tenant, campaign, reader })
+    }
+}
+
+impl Intake<'_> {
+    async fn take(&self, asked: Vec<api::Lead>) -> Result<api::LeadsReply, Status> {
+        let reader = self.reader.clone();
+        let (leads, mut report) = aside(move || read_all(asked, &reader)).await?;
+        let (marked, leads): (Vec<_>, Vec<_>) =
+            leads.into_iter().partition(|one| one.has_opted_out);
+        let mut leads = self.without_forbidden(leads, &mut report).await?;
+        let opted_out: BTreeSet<&CallerNumber> =
+            marked.iter().flat_map(|one| &one.lead.numbers).collect();
+        let shares_number =
+            |one: &mut Numbered| one.lead.numbers.iter().any(|number| opted_out.contains(number));
+        for one in leads.extract_if(.., shares_number) {
+            report.leave_out(
+                one.place,
+                LeftOut::OptedOut,
+                "has the number of a lead who is marked as not to be called".to_owned(),
+            );
+        }
+        self.opt_out_if_known(marked, &mut report).await?;
+        let sum =
+            self.campaign.as_str().bytes().map(usize::from).sum::<usize>() + self.tenant.0 as usize;
+        let _turn = TURNS[sum % TURNS.len()].lock().await;
+        let (mut progressed, mut is_noted) = (Instant::now(), false);
+        while !leads.is_empty() {
+            let known = self.drop_doubles(&mut leads, &mut report).await?;
+            if !leads.is_empty() && !std::mem::replace(&mut is_noted, true) {
+                let thing = Thing::named(
+                    "campaign",
+                    &self.campaign,
+                    [("leads", Value::Whole(leads.len() as u64))],
+                );
+                self.api
+                    .note_first(Note {
+                        tenant: self.tenant,
+                        verdict: Verdict::Done,
+                        things: vec![thing],
+                    })
+                    .await?;
+            }
+            let added = self.propose(&leads, known).await?;
+            report.count_added(added);
+            leads.drain(..added);
+            if added > 0 {
+                progressed = Instant::now();
+            } else if !leads.is_empty() && progressed.elapsed() > 2 * CHANGE_WITHIN {
+                return Err(Status::unavailable(
+                    "somebody else is adding leads to this campaign, so not all of these were added; repeat the call",
+                ));
+            }
+        }
+        Ok(report.into_reply(Vec::new()))
+    }
+
+    /// Every call is judged again when it is due. This tells the manager at once.
+    async fn without_forbidden(
+        &self,
+        leads: Vec<Numbered>,
+        report: &mut Report,
+    ) -> Result<Vec<Numbered>, Status> {
+        let core = self.api.core()?;
+        let numbers: Vec<&CallerNumber> = leads.iter().flat_map(|one| &one.lead.numbers).collect();
+        let screened = registers::screen_all(&core, self.tenant, &numbers).await;
+        let mut screened = screened
+            .map_err(|error| {
+                Status::unavailable(format!(
+                    "this node cannot read its registers: {error}; ask another node"
+                ))
+            })?
+            .into_iter();
+        let (mut left, mut kept, utc) = (leads.into_iter(), Vec::new(), core.utc());
+        let judge = |view: View<'_>, look: &Look| {
+            let rules = view.campaign(&self.campaign)?;
+            let exit = view.machine.exit_of_campaign(self.tenant, rules);
+            for one in left.by_ref() {
+                let (place, lead) = (one.place, &one.lead);
+                let ban = |(number, screening)| match screening {
+                    Screening::Listed(list) => Some(Refusal::Banned(Ban::DoNotCall(list))),
+                    Screening::Free | Screening::Unknown => {
+                        view.machine.check_exit(exit, number).err()
+                    }
+                };
+                let bans: Vec<Refusal> =
+                    lead.numbers.iter().zip(screened.by_ref()).filter_map(ban).collect();
+                if lead.numbers.iter().any(|number| view.machine.has_opted_out(self.tenant, number))
+                {
+                    report.leave_out(place, LeftOut::OptedOut, "has opted out".to_owned());
+                } else if !has_consent(rules, lead, utc) {
+                    report.leave_out(
+                        place,
+                        LeftOut::NoConsent,
+                        "has no consent, or it has ended".to_owned(),
+                    );
+                } else if bans.len() == lead.numbers.len() {
+                    report.leave_out(
+                        place,
+                        LeftOut::Barred,
+                        format!("may not be called: {}", bans[0]),
+                    );
+                } else {
+                    bans.iter().for_each(|ban| {
+                        report.remark(place, format!("has a number that will not be called: {ban}"))
+                    });
+                    kept.push(one);
+                }
+                if look.is_over() {
+                    return Ok(None);
+                }
+            }
+            Ok(Some(()))
+        };
+        self.api.survey(self.tenant_name, 0, judge).await?;
+        Ok(kept)
+    }
+
+    /// A newer export marks people whom an older one has brought in. The others take no room in a list.
+    async fn opt_out_if_known(
+        &self,
+        marked: Vec<Numbered>,
+        report: &mut Report,
+    ) -> Result<(), Status> {
+        if marked.is_empty() {
+            return Ok(());
+        }
+        let (_, held) = self.held_numbers(&marked).await?;
+        let mut numbers = Vec::new();
+        for Numbered { place, lead, .. } in marked {
+            let is_known = lead.numbers.iter().any(|number| held.contains(number));
+            let text = if is_known {
+                "is marked as not to be called, so the earlier lead with this number has opted out"
+            } else {
+                "is marked as not to be called"
+            };
+            report.leave_out(place, LeftOut::OptedOut, text.to_owned());
+            if is_known {
+                numbers.extend(lead.numbers);
+            }
+        }
+        for some in numbers.chunks(LIST_CHANGES_MAX) {
+            let command = CampaignCommand::OptOut {
+                tenant: self.tenant,
+                contact: None,
+                numbers: some.to_vec(),
+            };
+            self.api.propose(command.into(), String::new()).await?;
+        }
+        Ok(())
+    }
+
+    /// How many leads the campaign has, and which of these numbers they have.
+    async fn held_numbers(
+        &self,
+        leads: &[Numbered],
+    ) -> Result<(u64, BTreeSet<CallerNumber>), Status> {
+        let key = (self.tenant, self.campaign.clone());
+        let look =
+            |view: View<'_>| Ok(view.machine.campaigns().get(&key).map(|row| (row.id, row.leads)));
+        let (_, row) =
+            self.api.look(self.tenant_name, api::Consistency::Linearizable.into(), look).await?;
+        let (id, known) = row.unwrap_or_default();
+        let mut numbers: Vec<CallerNumber> =
+            leads.iter().flat_map(|one| one.lead.numbers.clone()).collect();
+        let find = move |store: &Store| {
+            numbers.sort_unstable();
+            let keys: Vec<_> =
+                numbers.iter().map(|number| Stored::holder(GROUP, id, number)).collect();
+            Ok(numbers
+                .into_iter()
+                .zip(store.history_has(&keys)?)
+                .filter_map(|(number, is_held)| is_held.then_some(number))
+                .collect())
+        };
+        let (held, is_incomplete): (BTreeSet<CallerNumber>, _) =
+            self.api.read_history(find).await?;
+        if is_incomplete {
+            return Err(Status::unavailable(
+                "this node is still fetching its history, and cannot find doubles; ask another node",
+            ));
+        }
+        Ok((known, held))
+    }
+
+    /// Returns how many leads the campaign has, among which it has looked.
+    async fn drop_doubles(
+        &self,
+        leads: &mut Vec<Numbered>,
+        report: &mut Report,
+    ) -> Result<u64, Status> {
+        let (known, mut held) = self.held_numbers(leads).await?;
+        leads.retain(|Numbered { place, lead, .. }| {
+            let is_double = lead.numbers.iter().any(|number| held.contains(number));
+            if is_double {
+                report.leave_out(
+                    *place,
+                    LeftOut::Double,
+                    "has a number of an earlier lead".to_owned(),
+                );
+            } else {
+                held.extend(lead.numbers.iter().cloned());
+            }
+            !is_double
+        });
+        Ok(known)
+    }
+
+    /// One command follows the other, so that calls find room in the log between them. Returns how many leads the log has taken
+    /// before somebody else added one.
+    async fn propose(&self, leads: &[Numbered], known: u64) -> Result<usize, Status> {
+        let (core, mut added, mut bytes) = (self.api.core()?, 0, Vec::new());
+        while added < leads.len() {
+            bytes.clear();
+            let has_room = |lead: &&Lead| {
+                let had_room = bytes.len() < COMMAND_BYTES_MAX / 2;
+                append(*lead, &mut bytes);
+                had_room
+            };
+            let part: Vec<Lead> =
+                leads[added..].iter().map(|one| &one.lead).take_while(has_room).cloned().collect();
+            let count = part.len();
+            let command = CampaignCommand::AddLeads {
+                tenant: self.tenant,
+                campaign: self.campaign.clone(),
+                known: known + added as u64,
+                leads: part,
+            };
+            match core.decide(command.into(), None, self.api.within(), Then::Forget).await {
+                Ok(Err(Rejection::Campaign(CampaignRejection::LeadsMustBeKnown))) => break,
+                result => outcome(result)?,
+            };
+            added += count;
+        }
+        Ok(added)
+    }
+}
+
+fn read_all(asked: Vec<api::Lead>, reader: &Reader) -> (Vec<Numbered>, Report) {
+    let (mut leads, mut report, mut zones) = (Vec::new(), Report::default(), BTreeMap::new());
+    for (place, asked) in (1..).zip(asked) {
+        let zone = (!asked.time_zone.is_empty()).then(|| {
+            zones
+                .entry(asked.time_zone.clone())
+                .or_insert_with(|| zone_named(&asked.time_zone).map(|(name, _)| name))
+                .clone()
+        });
+        let has_opted_out = asked.has_opted_out;
+        match zone.transpose().and_then(|zone| read(asked, zone, reader)) {
+            Ok((lead, fault)) => {
+                if let Some(fault) = fault {
+                    report.remark(place, format!("is added without a number that {fault}"));
+                }
+                leads.push(Numbered { place, lead, has_opted_out });
+            }
+            Err(text) => report.leave_out(place, LeftOut::Unreadable, text),
+        }
+    }
+    (leads, report)
+}
+
+/// A lead, and what is wrong with a number that it has lost.
+fn read(
+    asked: api::Lead,
+    zone: Option<String>,
+    reader: &Reader,
+) -> Result<(Lead, Option<String>), String> {
+    let (mut numbers, mut fault) = (Vec::new(), None);
+    for text in &asked.numbers {
+        match reader.read_whole(text) {
+            Ok(reading) if reading.extension.is_empty() => {
+                let number = CallerNumber::new(reading.number.expose());
+                if !numbers.contains(&number) {
+                    numbers.push(number);
+                }
+            }
+            Ok(_) => fault = Some("has an extension, which a campaign cannot dial".to_owned()),
+            Err(NumberError::NoCountry) => {
+                fault = Some("does not say its country; give --dial-region".to_owned())
+            }
+            Err(error) => fault = Some(error.to_string()),
+        }
+        if numbers.len() > LEAD_NUMBERS_MAX {
+            break;
+        }
+    }
+    if numbers.is_empty()
+        && let Some(fault) = fault
+    {
+        return Err(format!("has a number that {fault}"));
+    }
+    let lead = Lead {
+        numbers,
+        name: asked.name,
+        reference: asked.reference,
+        zone,
+        consent_source: asked.consent_source.trim().to_owned(),
+        consent_ends: (asked.consent_ends_utc_ms > 0)
+            .then_some(UtcMillis(asked.consent_ends_utc_ms)),
+        attributes: asked
+            .attributes
+            .into_iter()
+            .map(|attribute| (attribute.title, attribute.value))
+            .collect(),
+    };
+    lead.check()?;
+    Ok((lead, fault))
+}

@@ -1,0 +1,211 @@
+//! Deletes what campaigns no longer need on this node's disk, and erases people from their leads and attempts.
+
+use std::collections::BTreeSet;
+
+use tandem_cluster::{
+    campaigns::{
+        CampaignId,
+        lead::{Lead, LeadId, RetryPlace},
+        stored::{Person, Record, Stored, Try},
+    },
+    history::erasure::Erasure,
+    ids::TenantId,
+    machine::Machine,
+};
+use tandem_raft_store::{Row, StoreError};
+use tandem_routing::name::CallerNumber;
+
+use super::{GROUP, Store, first_in, history, read_aside, row_at};
+use crate::cluster::consensus::Core;
+
+/// Tries and records per read, and reads per check. That is more than can be written between two checks.
+const ROWS_PER_PAGE: usize = 1_000;
+const PAGES_PER_CHECK: usize = 40;
+
+/// Goes on with a reading of all tries and records behind the key `place`, and starts over at the end.
+pub(super) async fn drop_old(core: &Core, place: &mut Option<Vec<u8>>) -> Result<(), StoreError> {
+    let store = &core.store;
+    // A row that has come from another node may be ahead of this replica.
+    if history::gap(store).await?.is_some() {
+        return Ok(());
+    }
+    let (now, retried) = store.read(|replica, _| {
+        let retried = replica.0.campaigns().iter().map(|row| (row.id, row.retried));
+        (replica.0.now(), retried.collect::<Vec<_>>())
+    });
+    for (campaign, last) in retried {
+        let [from, to] =
+            [RetryPlace::default(), last].map(|place| Stored::retry(GROUP, campaign, place));
+        let range = (from.clone(), to.clone());
+        let first = move |store: &Store| first_in(store, (&range.0, &range.1), |_, _| Some(()));
+        if read_aside(store, first).await?.is_some() {
+            store.history_remove(from, to).await?;
+        }
+    }
+    for _ in 0..PAGES_PER_CHECK {
+        let [first, end] = Stored::expiring(GROUP);
+        let after = place.take().unwrap_or(first);
+        let page =
+            read_aside(store, move |store| store.history_between(&after, &end, ROWS_PER_PAGE))
+                .await?;
+        let Some((last, _)) = page.last() else { break };
+        *place = Some(last.clone());
+        // Nobody could erase a person from the rows of a removed tenant.
+        let tenants: BTreeSet<_> =
+            page.iter().filter_map(|(key, _)| Stored::tenant_of(GROUP, key)).collect();
+        let gone: Vec<_> = store.read(|replica, _| {
+            tenants.into_iter().filter(|tenant| !replica.0.has_tenant(*tenant)).collect()
+        });
+        let is_old = |(key, value): &Row| {
+            Stored::is_expired(value, now)
+                || Stored::tenant_of(GROUP, key).is_some_and(|tenant| gone.contains(&tenant))
+        };
+        let old: Vec<_> = page.into_iter().filter(is_old).map(|(key, _)| key).collect();
+        if !old.is_empty() {
+            store.history_delete(old).await?;
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn campaigns_of(machine: &Machine, tenant: TenantId) -> Vec<CampaignId> {
+    machine.campaigns().iter().filter(|row| row.tenant == tenant).map(|row| row.id).collect()
+}
+
+/// True if one of these campaigns has a lead with this number, or any has had an attempt.
+pub(crate) fn has_rows_of(
+    store: &Store,
+    tenant: TenantId,
+    campaigns: &[CampaignId],
+    number: &CallerNumber,
+) -> Result<bool, StoreError> {
+    let holders: Vec<_> =
+        campaigns.iter().map(|campaign| Stored::holder(GROUP, *campaign, number)).collect();
+    let [from, to] = Stored::tries(GROUP, tenant, number);
+    Ok(store.history_has(&holders)?.contains(&true)
+        || first_in(store, (&from, &to), |_, _| Some(()))?.is_some())
+}
+
+/// All numbers of the leads that have this one, in any of these campaigns.
+pub(crate) fn numbers_beside(
+    store: &Store,
+    campaigns: &[CampaignId],
+    number: &CallerNumber,
+) -> Result<BTreeSet<CallerNumber>, StoreError> {
+    let mut numbers = BTreeSet::from([number.clone()]);
+    for campaign in campaigns {
+        if let Some((_, id)) =
+            row_at(store, &Stored::holder(GROUP, *campaign, number), Stored::read::<LeadId>)?
+            && let Some((_, Some(lead))) =
+                row_at(store, &Stored::lead(GROUP, *campaign, id), Stored::read::<Option<Lead>>)?
+        {
+            numbers.extend(lead.numbers);
+        }
+    }
+    Ok(numbers)
+}
+
+/// The rows that an erasure changes, in the order in which it does. So a crash between two steps leaves the way to the rest.
+#[derive(Debug, Default)]
+struct Traces {
+    /// Keys with the person's other numbers.
+    of_other_numbers: BTreeSet<Vec<u8>>,
+    blanked: Vec<Row>,
+    /// Keys with the erased number.
+    own: BTreeSet<Vec<u8>>,
+}
+
+/// An erased lead keeps its place, and is closed when its turn comes. An opt-out is in a list, and stays.
+pub(super) async fn erase(store: &Store, erasure: &Erasure) -> Result<(), StoreError> {
+    let campaigns = store.read(|replica, _| campaigns_of(&replica.0, erasure.tenant));
+    let erasure = erasure.clone();
+    let find = move |store: &Store| {
+        let mut traces = Traces::default();
+        for number in &erasure.spellings {
+            traces.find_leads(store, &erasure, number, &campaigns)?;
+            traces.find_attempts(store, &erasure, number)?;
+        }
+        Ok(traces)
+    };
+    let Traces { of_other_numbers, blanked, own } = read_aside(store, find).await?;
+    if own.is_empty() {
+        return Ok(());
+    }
+    let mut changed: Vec<Vec<u8>> = blanked.iter().map(|(key, _)| key.clone()).collect();
+    changed.extend(own.union(&of_other_numbers).cloned());
+    store.history_delete(of_other_numbers.difference(&own).cloned().collect()).await?;
+    store.history_import(blanked).await?;
+    store.history_delete(own.into_iter().collect()).await?;
+    read_aside(store, move |store| {
+        changed.iter().try_for_each(|key| store.history_compact(key, key))
+    })
+    .await
+}
+
+impl Traces {
+    fn find_leads(
+        &mut self,
+        store: &Store,
+        erasure: &Erasure,
+        number: &CallerNumber,
+        campaigns: &[CampaignId],
+    ) -> Result<(), StoreError> {
+        for campaign in campaigns {
+            let holder = Stored::holder(GROUP, *campaign, number);
+            let found = row_at(store, &holder, Stored::read::<LeadId>)?;
+            let Some((written, id)) = found.filter(|(written, _)| *written <= erasure.asked) else {
+                continue;
+            };
+            let key = Stored::lead(GROUP, *campaign, id);
+            if let Some((_, Some(lead))) = row_at(store, &key, Stored::read::<Option<Lead>>)? {
+                self.of_other_numbers.extend(
+                    lead.numbers.iter().map(|other| Stored::holder(GROUP, *campaign, other)),
+                );
+
+                self.blanked.push((key, Stored::value(written, &None::<Lead>)));
+            }
+            self.own.insert(holder);
+        }
+        Ok(())
+    }
+
+    fn find_attempts(
+        &mut self,
+        store: &Store,
+        erasure: &Erasure,
+        number: &CallerNumber,
+    ) -> Result<(), StoreError> {
+        let [mut after, end] = Stored::tries(GROUP, erasure.tenant, number);
+
+        loop {
+            let page = store.history_between(&after, &end, ROWS_PER_PAGE)?;
+            let Some((last, _)) = page.last() else { break };
+            after = last.clone();
+            for (key, value) in page {
+                // An attempt's id is the ordinal of the command that began it.
+                let Some((_, tried)) =
+                    Stored::read::<Try>(&value).filter(|(_, tried)| tried.attempt.0 <= erasure.id)
+                else {
+                    continue;
+                };
+                let record_key =
+                    Stored::record(GROUP, erasure.tenant, &tried.campaign, tried.attempt);
+                if let Some((written, record)) = row_at(store, &record_key, Stored::read::<Record>)?
+                {
+                    self.blanked.push((
+                        record_key,
+                        Stored::value(written, &Record { person: Person::default(), ..record }),
+                    ));
+                }
+                self.of_other_numbers.extend(
+                    tried
+                        .numbers
+                        .iter()
+                        .map(|other| Stored::try_of(GROUP, erasure.tenant, other, tried.attempt)),
+                );
+                self.own.insert(key);
+            }
+        }
+        Ok(())
+    }
+}
