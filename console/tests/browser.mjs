@@ -22,6 +22,7 @@ export const PAGES = [
     "contacts",
     "contacts?tab=ended",
     "contacts?tab=recordings",
+    "campaigns",
     "alerts",
     "reports",
     "reports?tab=saved",
@@ -36,7 +37,7 @@ export const PAGES = [
   ...["settings", "flows", "prompts", "sheet", "callers", "webhooks", "mail", "document", "history"].map(
     (tab) => `configuration?tab=${tab}`,
   ),
-  ...["number", "agent", "team", "calendar", "trunk", "tenant"].flatMap((kind) => [
+  ...["number", "agent", "team", "campaign", "calendar", "trunk", "tenant"].flatMap((kind) => [
     `configuration?kind=${kind}`,
     `configuration?kind=${kind}&new=yes`,
   ]),

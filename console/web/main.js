@@ -23,7 +23,7 @@ import { t } from "./texts.js";
 
 /** @import { Alone, Calls } from "../api" */
 /** @import { View } from "./lib/ui.js" */
-/** @typedef {{ title: string, load: () => Promise<() => View>, needs: keyof Calls, icon?: string, hasTeams?: boolean }} Page */
+/** @typedef {{ title: string, load: () => Promise<() => View>, needs: keyof Calls, icon?: string, hasTeams?: boolean | (() => boolean) }} Page */
 
 /**
  * Those with an icon are in the sidebar. Those that have teams show only the chosen one.
@@ -71,6 +71,12 @@ const PAGES = {
     icon: "M2.5 3h11v8H7l-3 2.5V11H2.5z",
     hasTeams: true,
   },
+  campaigns: {
+    title: t.campaigns.title,
+    load: async () => (await import("./pages/campaigns/index.js")).CampaignsPage,
+    needs: "Campaigns.List",
+    icon: "M2 6h3l7-3.5v10L5 9H2zM4.5 9l1 4.5M14 6.5v2",
+  },
   alerts: {
     title: t.alerts.title,
     load: async () => (await import("./pages/alerts.js")).AlertsPage,
@@ -89,7 +95,7 @@ const PAGES = {
     load: async () => (await import("./pages/planning/index.js")).PlanningPage,
     needs: "Planning.Forecast",
     icon: "M2.5 3.5h11v10h-11zM2.5 6.5h11M5.5 2v3M10.5 2v3",
-    hasTeams: true,
+    hasTeams: () => route.value.query.get("tab") === "adherence",
   },
   desk: {
     title: t.desk.title,
@@ -254,6 +260,7 @@ function Frame() {
   const asked = useStore(route).page || firstPage();
   const name = framedFor === undefined ? asked : "desk";
   const shown = Object.hasOwn(PAGES, name) ? PAGES[name] : undefined;
+  const hasTeams = typeof shown?.hasTeams === "function" ? shown.hasTeams() : shown?.hasTeams;
   const token = session.value?.token ?? "";
   const isStale = usePart(link, ({ state }) => state !== "live" && state !== "connecting");
 
@@ -271,7 +278,7 @@ function Frame() {
   // An open desk has a stream of its own.
   const watches = may("Center.Watch") && !(name === "desk" && deskAgent());
   const [ofTenant, all_queues] = [tenant(), name === "queues"];
-  const [team, queues] = [(shown?.hasTeams && chosenTeam()) || undefined, chosenQueues()];
+  const [team, queues] = [(hasTeams && chosenTeam()) || undefined, chosenQueues()];
   const scope = `${ofTenant} ${team} ${queues}`;
   // The figures of another tenant or team must not stay on the page.
   useEffect(() => center.set(null), [scope]);
@@ -306,7 +313,7 @@ function Frame() {
         <header class="top">
           <div class="row">
             ${isBare ? html`<a class="brand" href=${wallToken ? location.hash : address("")}><img src="/icon.svg" alt="" />Tandem</a>` : html`<${Tenants} />`}
-            ${shown?.hasTeams && !wallToken && html`<${TeamChoice} />`}
+            ${hasTeams && !wallToken && html`<${TeamChoice} />`}
           </div>
           <div class="row">
             ${watches && !isBare && html`<${Bell} />`}

@@ -35,3 +35,9 @@ export function forPeople(message, reason) {
     .replace(OPTION, (_, option) => asSetting(option))
     .replaceAll("\u2011", "-");
 }
+
+/**
+ * A message of the node as a sentence.
+ * @param {string} text
+ */
+export const sentence = (text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith(".") ? "" : "."}`;

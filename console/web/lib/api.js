@@ -25,11 +25,13 @@ export class Failure extends Error {
    * @param {string} code
    * @param {string} message
    * @param {string} [reason] What the API says besides the code.
+   * @param {string} [original] The node's own words, with their advice for the command line.
    */
-  constructor(code, message, reason) {
+  constructor(code, message, reason, original = message) {
     super(message);
     this.code = code;
     this.reason = reason;
+    this.original = original;
   }
 
   /** Whether another node may do better. */
@@ -88,7 +90,7 @@ export async function post(at, name, request, signal, more = {}) {
   // A wrong password in a form has this code too.
   const isOwnCheck = name.startsWith("Sessions.") && name !== "Sessions.WhoAmI";
   if (code === "unauthenticated" && !isOwnCheck && token === session.value?.token) endSession();
-  throw new Failure(code, forPeople(String(message), reason), reason);
+  throw new Failure(code, forPeople(String(message), reason), reason, String(message));
 }
 
 /** @param {unknown} error */
@@ -164,7 +166,7 @@ export async function change(name, request) {
 
 /**
  * Asks for page after page while `each` wants more, and says whether there are more.
- * @template {"Statistics.Report" | "Contacts.Search" | "Recordings.List" | "Audit.List"} N
+ * @template {"Statistics.Report" | "Contacts.Search" | "Recordings.List" | "Audit.List" | "Campaigns.ListAttempts"} N
  * @param {N} name
  * @param {Request<N>} request
  * @param {(page: Calls[N][1]) => boolean} each

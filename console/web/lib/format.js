@@ -52,14 +52,20 @@ function clockOf(timeZone) {
   return clock;
 }
 
-/** The time zone that the address names. Without one that the browser knows, it is this computer's. */
-export function askedZone() {
+/**
+ * Whether the browser knows a time zone of this name.
+ * @param {string} name
+ */
+export function isZone(name) {
   try {
-    return clockOf(asked("zone") || OWN_ZONE) && (asked("zone") || OWN_ZONE);
+    return name !== "" && !!clockOf(name);
   } catch {
-    return OWN_ZONE;
+    return false;
   }
 }
+
+/** The time zone that the address names. Without one that the browser knows, it is this computer's. */
+export const askedZone = () => (isZone(asked("zone")) ? asked("zone") : OWN_ZONE);
 
 /**
  * A moment as `2026-12-24 09:00:00`, which spreadsheets read in every country.
@@ -101,7 +107,16 @@ export const word = (value) =>
  * The reason of a break, which is stored as one word.
  * @param {string} reason
  */
-export const reasonWords = (reason) => (word(reason) === reason ? reason.replaceAll("-", " ") : word(reason));
+export function reasonWords(reason) {
+  if (reason === "campaign") return t.campaigns.reserved;
+  return word(reason) === reason ? reason.replaceAll("-", " ") : word(reason);
+}
+
+/**
+ * Whether a campaign keeps this agent for a preview, or for a call that rings.
+ * @param {{ work: string, reason: string }} agent
+ */
+export const isReserved = ({ work, reason }) => work === "paused" && reason === "campaign";
 
 /**
  * Whether a contact of this direction was begun by an agent, and so has waited for nobody.

@@ -70,3 +70,6 @@ export function takeExpectedCall(kind) {
   forgetOwnCall();
   return isExpected;
 }
+
+/** The call of the lead on the desk. The phone's own stream does not tell it from one that the agent has dialled. */
+export const campaignCall = new Store(/** @type {{ contact: string, campaign: string } | null} */ (null));

@@ -1,6 +1,7 @@
 // The German texts. A model has translated them from the English ones.
 
 import * as administration from "./de/administration.js";
+import * as campaigns from "./de/campaigns.js";
 import * as center from "./de/center.js";
 import * as operations from "./de/operations.js";
 import * as phone from "./de/phone.js";
@@ -13,6 +14,7 @@ import * as words from "./de/words.js";
 /** @type {import("./en.js").Texts} */
 export const texts = {
   ...administration,
+  ...campaigns,
   ...center,
   ...operations,
   ...phone,

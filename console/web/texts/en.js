@@ -1,6 +1,7 @@
 // The English texts. The type checker refuses a translation that lacks one of them.
 
 import * as administration from "./en/administration.js";
+import * as campaigns from "./en/campaigns.js";
 import * as center from "./en/center.js";
 import * as operations from "./en/operations.js";
 import * as phone from "./en/phone.js";
@@ -12,6 +13,7 @@ import * as words from "./en/words.js";
 
 export const texts = {
   ...administration,
+  ...campaigns,
   ...center,
   ...operations,
   ...phone,

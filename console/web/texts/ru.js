@@ -1,6 +1,7 @@
 // The Russian texts. A model has translated them from the English ones.
 
 import * as administration from "./ru/administration.js";
+import * as campaigns from "./ru/campaigns.js";
 import * as center from "./ru/center.js";
 import * as operations from "./ru/operations.js";
 import * as phone from "./ru/phone.js";
@@ -13,6 +14,7 @@ import * as words from "./ru/words.js";
 /** @type {import("./en.js").Texts} */
 export const texts = {
   ...administration,
+  ...campaigns,
   ...center,
   ...operations,
   ...phone,

@@ -309,3 +309,24 @@ async fn a_planner_switches_a_site_off() {
     play(&lab, "planning.mjs").await;
     lab.end();
 }
+
+// Goal: an administrator makes a campaign from a file and sees what was left out. An agent previews its leads, whose texts stay
+// text on the desk and in the export.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_campaign_is_made_from_a_file() {
+    let lab = prepare();
+    lab.allow_calling_out();
+    for site in 0..3 {
+        lab.cluster
+            .put_settings(site, "relay", "line_udp_port = 7500\nline_tcp_port = 7500")
+            .unwrap();
+    }
+    let lab = lab.found().await;
+    operator(&lab, "tenant set default --country +44");
+    operator(&lab, "queue put sales");
+    operator(&lab, "queue number +442079460000 --queue sales");
+    operator(&lab, "agent put amy --site lon --queue sales");
+    add_users(&lab, &["ada --role admin", "amy --role agent"]);
+    play(&lab, "campaigns.mjs").await;
+    lab.end();
+}

@@ -5,7 +5,7 @@ import { alerted } from "../../lib/alerts.js";
 import { change } from "../../lib/api.js";
 import { center } from "../../lib/center.js";
 import { action, button, confirmed, field, input, optionsOf, select } from "../../lib/controls.js";
-import { command, count, duration, NONE, reasonWords, word } from "../../lib/format.js";
+import { command, count, duration, isReserved, NONE, reasonWords, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFilter } from "../../lib/pickers.js";
 import { useCall } from "../../lib/reading.js";
@@ -32,6 +32,7 @@ export function agentState(agent) {
   if (agent.login === "logged-out") return html`<span class="muted">${word(agent.login)}</span>`;
   if (agent.work === "ready" && agent.capacity.voice && agent.device !== "registered")
     return badge(t.agents.noPhone, "warn");
+  if (isReserved(agent)) return badge(t.campaigns.reserved, "accent");
   const text = agent.reason ? `${word(agent.work)}: ${reasonWords(agent.reason)}` : word(agent.work);
   return badge(
     text,

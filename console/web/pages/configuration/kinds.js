@@ -75,6 +75,16 @@ export const KINDS = {
       listed((await call("Teams.List", own())).teams, (row) => [teamName(row.parent), count(row.agents)]),
     remove: (name) => change("Teams.Remove", { name, ...own() }),
   },
+  campaign: {
+    columns: [t.common.queue, t.campaigns.mode, t.common.state],
+    list: async () =>
+      listed((await call("Campaigns.List", own())).campaigns, (row) => [
+        queueName(row.queue),
+        t.settings.values[row.mode] ?? row.mode,
+        t.campaigns.states[row.state] ?? row.state,
+      ]),
+    remove: (campaign) => change("Campaigns.Remove", { campaign, ...own() }),
+  },
   calendar: {
     columns: [t.hours.zone, t.common.state, t.queues.title],
     list: async () =>

@@ -14,11 +14,19 @@ const LAYOUTS = {
     basic: "display_name name site team number queues skills",
     routing: "tiers reserve attributes abroad",
     channels: "capacity interruptible_by",
-    callingOut: `calls_for shown_number ${CALLING_OUT}`,
+    callingOut: `calls_for shown_number auto_answer ${CALLING_OUT}`,
     emergencies: EMERGENCIES,
     security: "may_supervise supervised_teams encryption sign_on_name",
   },
   calendar: { basic: "name source" },
+  campaign: {
+    basic: "name queue mode description shown_number hours flow zones",
+    tries:
+      "tries_max day_tries_max week_tries_max month_tries_max retry_busy_ms retry_not_answered_ms retry_failed_ms retry_abandoned_ms retry_machine_ms machine_message",
+    pace: "ring_ms ring_min_ms preview_ms keep_free calls_max calls_per_second_max",
+    abandoning: "abandoned_percent_max abandoned_days abandoned_message",
+    consent: "needs_consent needs_register register_days_max opt_out_key keep_days",
+  },
   number: { basic: "number queue flow language", routing: "requirement priority prefer direct list answer" },
   phone: { basic: "display_name name site", emergencies: EMERGENCIES, security: "encryption" },
   queue: {
@@ -81,6 +89,7 @@ export const REFERS_TO = {
   break_reasons: "words",
   calling_hours: "calendar",
   calls_for: "queue",
+  "campaign.shown_number": "number",
   direct: "agent",
   do_not_call: "list",
   do_not_call_lists: "list",

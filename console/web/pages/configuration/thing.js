@@ -163,7 +163,7 @@ export function Thing({ definition, name, json }) {
   const { remove, setPassword } = KINDS[kind] ?? {};
   const removal = {
     title: t.common.removeThis(name),
-    about: t.configuration.removeAbout,
+    about: kind === "campaign" ? t.campaigns.removeAbout : t.configuration.removeAbout,
     run: async () => remove?.(name).then(() => discard() ?? ask({ name: "" })),
   };
   const askPassword = () =>

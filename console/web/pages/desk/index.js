@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { change } from "../../lib/api.js";
 import { action, button, cancel, closeDialog, field, input, openDialog } from "../../lib/controls.js";
-import { command, count, duration, reasonWords, word } from "../../lib/format.js";
+import { command, count, duration, isReserved, reasonWords, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFrom } from "../../lib/naming.js";
 import { browserPhone, phoneless, setBrowserPhone } from "../../lib/own-phone.js";
@@ -19,6 +19,7 @@ import { agentState } from "../agents/index.js";
 import { canBePhone, PhoneOffer } from "../phone/offer.js";
 import { Calling, failure } from "./calling.js";
 import { contactCard } from "./contact.js";
+import { LeadCard, useLead } from "./lead.js";
 import { Day, Recent, useRecent, Voicemails } from "./lists.js";
 import { Notes } from "./notes.js";
 
@@ -53,7 +54,7 @@ function State({ desk: { agent, wrap_up_left_ms, queues }, choices }) {
   if (!agent) return null;
   const who = { name: agent.name, tenant: tenant() };
   const isOut = agent.login === "logged-out";
-  const isAway = !isOut && ["not-ready", "paused"].includes(agent.work);
+  const isAway = !isOut && !isReserved(agent) && ["not-ready", "paused"].includes(agent.work);
   const ready = (/** @type {string} */ label) => action(label, () => change("Agents.SetReady", who), "primary");
   const take = (/** @type {string} */ reason) => change("Agents.SetNotReady", { ...who, reason });
   // A reason is one word of Latin letters in the center's figures. The break begins all the same.
@@ -105,23 +106,23 @@ function State({ desk: { agent, wrap_up_left_ms, queues }, choices }) {
 
 /**
  * Tells an agent who looks at another window that a contact has come. It names no caller: others may see the screen.
- * @param {DeskContact | undefined} offered
+ * @param {string | undefined} id
+ * @param {string} source Its queue or its campaign.
  */
-function useAlert(offered) {
-  const [id, queue] = [offered?.contact?.id, queueName(offered?.contact?.queue ?? "")];
+function useAlert(id, source) {
   useEffect(() => {
     if (!id) return;
     const title = document.title;
-    document.title = t.desk.alert(queue);
+    document.title = t.desk.alert(source);
     const shown =
       !document.hasFocus() &&
       globalThis.Notification?.permission === "granted" &&
-      new Notification(t.desk.alert(queue), { tag: id });
+      new Notification(t.desk.alert(source), { tag: id });
     return () => {
       document.title = title;
       if (shown) shown.close();
     };
-  }, [id, queue]);
+  }, [id, source]);
 }
 
 /** @param {{ agent: string }} props */
@@ -134,7 +135,9 @@ function Desk({ agent }) {
     follow("Desk.Watch", { agent, tenant: ofTenant }, setDesk, stop.signal);
     return () => stop.abort();
   }, [agent, ofTenant]);
-  useAlert(desk?.contacts.find(({ contact }) => contact?.state === "offered"));
+  const offered = desk?.contacts.find(({ contact }) => contact?.state === "offered")?.contact;
+  const preview = desk?.lead?.stage === "preview" ? desk.lead : undefined;
+  useAlert(offered?.id ?? preview?.contact, offered ? queueName(offered.queue) : (preview?.campaign ?? ""));
   // A call rings the phone, and nothing else does.
   useRinging(
     desk?.contacts.some(({ contact }) => contact?.state === "offered" && contact.channel !== "voice") ?? false,
@@ -156,6 +159,7 @@ function Desk({ agent }) {
   }
   for (const id of open.keys()) if (!isLive(id) && touched.get(id) === "saved") open.delete(id);
   for (const id of touched.keys()) if (!open.has(id)) touched.delete(id);
+  const lead = useLead(desk, (id) => open.has(id));
   if (!desk) return loading();
 
   const outcome = (/** @type {[string, DeskContact]} */ [id, shown]) => {
@@ -168,11 +172,14 @@ function Desk({ agent }) {
     </div>`;
   };
   const isInCall =
-    desk.agent?.reason === INTERNAL_CALL || desk.contacts.some((one) => one.contact?.channel === "voice");
+    desk.agent?.reason === INTERNAL_CALL ||
+    !!desk.lead ||
+    desk.contacts.some((one) => one.contact?.channel === "voice");
   const mayAsk = globalThis.Notification?.permission === "default";
   return html`
     <div class="stack">
       <div class="stack live">
+        ${lead && html`<${LeadCard} key="lead ${lead.contact}" shown=${lead} agent=${agent} />`}
         ${desk.contacts.map((one) => contactCard(one, agent, choices?.flows ?? []))}
         <${State} key="state" desk=${desk} choices=${choices} />
       </div>

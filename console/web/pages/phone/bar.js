@@ -4,9 +4,9 @@ import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { button, closeDialog, openDialog } from "../../lib/controls.js";
 import { agentName, queueName } from "../../lib/names.js";
-import { setBrowserPhone, takeExpectedCall } from "../../lib/own-phone.js";
+import { campaignCall, setBrowserPhone, takeExpectedCall } from "../../lib/own-phone.js";
 import { ownAgent } from "../../lib/session.js";
-import { allowSounds, useRinging } from "../../lib/sound.js";
+import { allowSounds, chime, useRinging } from "../../lib/sound.js";
 import { useStore } from "../../lib/store.js";
 import { badge, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
@@ -50,7 +50,8 @@ function end(whose, own) {
 }
 
 /** @param {LineCall} call */
-function title({ kind, party, queue }) {
+function title({ kind, party, queue, contact }) {
+  if (campaignCall.value?.contact === contact) return `${t.words.campaign} · ${campaignCall.value.campaign}`;
   const about = kind === "queue" ? queueName(queue) : t.phone.kinds[kind];
   return [about, ["queue", "emergency"].includes(kind) && (party === "withheld" ? t.desk.withheld : party)]
     .filter(Boolean)
@@ -58,7 +59,7 @@ function title({ kind, party, queue }) {
 }
 
 /**
- * Answers by itself if the queue says so, or the user has just asked for the call. Otherwise it rings and notifies.
+ * Answers by itself if the queue or a campaign says so, or the user has just asked for the call. Otherwise it rings and notifies.
  * @param {Phone | undefined} phone
  * @param {LineCall | undefined} ringing
  */
@@ -67,6 +68,8 @@ function useAnswering(phone, ringing) {
   useEffect(() => {
     if (!phone || !ringing) return;
     if (ringing.auto_answer || takeExpectedCall(ringing.kind)) {
+      // A predictive campaign has the person on the line already, and nothing else tells the agent to speak.
+      if (ringing.auto_answer && ringing.kind === "own") chime();
       // A caller must not be connected with somebody who cannot speak.
       const timer = setInterval(
         () => (phone.canSpeak && !phone.shown.talking ? phone.answer() : setManual(true)),
@@ -132,6 +135,7 @@ export function PhoneBar({ whose }) {
   const shown = seen ?? { isMuted: false, relays: [], problem: seen === null ? "elsewhere" : "" };
   const { ringing, talking, isMuted, relays, problem } = shown;
   useAnswering(phone, ringing);
+  useStore(campaignCall);
 
   const keypad = () =>
     openDialog(talking ? t.phone.keypad : t.phone.dial, html`<${Keypad} whose=${whose} phone=${talking && phone} />`);

@@ -1,6 +1,6 @@
 // What the tabs of Planning share: work that takes several requests, and the words for its results.
 
-import { forPeople } from "../../lib/advice.js";
+import { forPeople, sentence } from "../../lib/advice.js";
 import { call } from "../../lib/api.js";
 import { NONE } from "../../lib/format.js";
 import { useReading } from "../../lib/reading.js";
@@ -42,9 +42,6 @@ export function forecasted(reading, show) {
   const [why] = reading.failure.message.split("; ");
   return empty(t.planning.noForecast, html`${sentence(why ?? "")} ${may("Planning.ImportHistory") && link}`);
 }
-
-/** @param {string} text */
-const sentence = (text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
 /** @param {string[]} notes */
 export const noteList = (notes) =>

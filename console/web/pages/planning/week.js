@@ -33,16 +33,25 @@ function daysOf({ days, time_zone }) {
 const moreOf = (period) => Object.values(period.more_agents).reduce((sum, agents) => sum + agents, 0);
 
 /** @param {StaffingPeriod} period */
-const moreText = (period) =>
-  Object.entries(period.more_agents)
-    .map(([site, agents]) => t.planning.agentsAt(count(agents), site))
-    .join(", ");
+const moreBySite = ({ more_agents }) =>
+  Object.keys(more_agents)
+    .sort()
+    .map((site) => t.planning.agentsAt(count(more_agents[site]), site));
+
+/** @param {StaffingPeriod} period */
+const moreText = (period) => moreBySite(period).join(", ");
+
+/**
+ * A service level is judged as it is shown, in whole percent.
+ * @param {number} share
+ * @param {number} target
+ */
+const pointsBelow = (share, target) => Math.round(target) - Math.round(share);
 
 const KINDS_SHOWN = 3;
 
 /** @param {AgentsFor} kind */
-const kindText = ({ agents, queues, skills }) =>
-  t.planning.agentsFor(count(agents), queues.join(", "), skills.join(", "));
+const kindText = ({ agents, queues, skills }) => t.planning.agentsFor(count(agents), queues, skills);
 
 /** @param {StaffingPeriod[]} periods */
 const mostHelp = (periods) => periods.reduce((most, own) => (moreOf(own) > moreOf(most) ? own : most));
@@ -51,9 +60,9 @@ const mostHelp = (periods) => periods.reduce((most, own) => (moreOf(own) > moreO
 function summary({ total, quarters, hours, target_percent: target, time_zone, more_agents_for: kinds }) {
   const { service_level: own, service_level_with_all: withAll, service_level_with_more: withMore } = total ?? {};
   const isLow = (/** @type {StaffingPeriod} */ hour) =>
-    hour.offered >= CALLERS_MIN && (hour.service_level ?? 100) < target;
+    hour.offered >= CALLERS_MIN && pointsBelow(hour.service_level ?? 100, target) > 0;
   const low = hours.filter(isLow).length;
-  const tone = own === undefined ? "" : own < target ? "bad" : low > 0 ? "warn" : "good";
+  const tone = own === undefined ? "" : pointsBelow(own, target) > 0 ? "bad" : low > 0 ? "warn" : "good";
   if (withAll === undefined) {
     const range = t.planning.between(level(total?.service_level_low), level(total?.service_level_high));
     return verdict(t.planning.expected(level(own), level(target)), tone, `${range} ${t.planning.hoursBelow(low)}`);
@@ -62,7 +71,7 @@ function summary({ total, quarters, hours, target_percent: target, time_zone, mo
   const help =
     moreOf(worst) > 0
       ? [
-          t.planning.helpWould(level(withMore), clockOf(time_zone).moment(worst.start_utc_ms), moreText(worst)),
+          t.planning.helpWould(level(withMore), clockOf(time_zone).moment(worst.start_utc_ms), moreBySite(worst)),
           ...kinds.slice(0, KINDS_SHOWN).map(kindText),
         ].join(" ")
       : tone === "good" && t.planning.noHelp;
@@ -83,7 +92,7 @@ function levels({ hours, quarters, target_percent: target, time_zone }) {
   const byWall = new Map(hours.toReversed().map((hour) => [wall(hour).slice(0, 13), hour]));
   const cell = (/** @type {StaffingPeriod | undefined} */ hour) => {
     if (hour?.service_level === undefined || hour.offered < CALLERS_MIN) return html`<td />`;
-    const below = target - hour.service_level;
+    const below = pointsBelow(hour.service_level, target);
     const told = [
       clock.moment(hour.start_utc_ms),
       `${t.planning.offered}: ${amount(hour.offered)}`,
@@ -107,7 +116,7 @@ function levels({ hours, quarters, target_percent: target, time_zone }) {
   return html`
     <div class="scroll" tabindex="0" role="group" aria-label=${t.planning.byHour}>
       <table class="levels" aria-label=${t.planning.byHour}>
-        <thead><tr><td />${numbers.map((hour) => html`<th scope="col">${hour}</th>`)}${hasLoss && html`<th scope="col" class="help">${t.planning.more}</th>`}</tr></thead>
+        <thead><tr><td />${numbers.map((hour) => html`<th scope="col" class="of-hour">${hour}</th>`)}${hasLoss && html`<th scope="col" class="help">${t.planning.more}</th>`}</tr></thead>
         <tbody>${dates.map(row)}</tbody>
       </table>
     </div>

@@ -1,5 +1,7 @@
 // The German texts of `../en/planning.js`.
 
+import { listed } from "./phrases.js";
+
 /** @import { Texts } from "../en.js" */
 
 /** @type {Texts["planning"]} */
@@ -57,10 +59,11 @@ export const planning = {
   forecastAbout: (all, low, high, zone) =>
     `Kontakte je Viertelstunde: ${all} in der Woche, wahrscheinlich ${low} bis ${high}. Zeiten gelten in ${zone}.`,
   grace: "Kulanz in Minuten",
-  agentsFor: (agents, queues, skills) => `${agents} für ${queues}${skills && ` (Fähigkeiten: ${skills})`}.`,
+  agentsFor: (agents, queues, skills) =>
+    `Für ${listed(queues)} braucht es davon ${agents}${skills.length > 0 ? `, mit den Fähigkeiten ${listed(skills)}` : ""}.`,
   helpAt: "Weitere Agenten in",
   helpWould: (level, time, agents) =>
-    `Weitere Agenten brächten es auf ${level}. Die meisten fehlen am ${time}: ${agents}.`,
+    `Weitere Agenten brächten es auf ${level}. Die meisten fehlen am ${time}: ${listed(agents)}.`,
   history: "Importierter Verlauf",
   historyHint:
     "Eine Tabelle mit den Spalten time, offered und, falls vorhanden, handling_s, in Schritten von 5 bis 60 Minuten. Oder das Queue-Log von Asterisk.",

@@ -64,6 +64,7 @@ export const advice = {
   places: {
     agent: "Konfiguration › Agenten",
     calendar: "Konfiguration › Öffnungszeiten",
+    campaign: "Kampagnen",
     contact: "Kontakte",
     flow: "Konfiguration › Abläufe",
     forecast: "Planung",

@@ -36,6 +36,7 @@ export const words = {
   "caller-leg-lost": "Anrufer verloren",
   "caller-numbers": "Nummern der Anrufer",
   calling: "Ruft an",
+  campaign: "Kampagne",
   change: "Änderung",
   chat: "Chat",
   check: "Prüfung",

@@ -1,5 +1,7 @@
 // Texts of forecasts, staffing and shifts.
 
+import { listed } from "./phrases.js";
+
 /** @import { Amount, Text, Text2 } from "./phrases.js" */
 
 export const planning = {
@@ -59,12 +61,13 @@ export const planning = {
   forecastAbout: (all, low, high, zone) =>
     `Contacts in each quarter of an hour: ${all} in the week, probably ${low} to ${high}. Times are those of ${zone}.`,
   grace: "Grace in minutes",
-  /** @type {(agents: string, queues: string, skills: string) => string} */
-  agentsFor: (agents, queues, skills) => `${agents} for ${queues}${skills && ` (skills: ${skills})`}.`,
+  /** @type {(agents: string, queues: string[], skills: string[]) => string} */
+  agentsFor: (agents, queues, skills) =>
+    `Of these, ${agents} should serve ${listed(queues)}${skills.length > 0 ? `, with the skills ${listed(skills)}` : ""}.`,
   helpAt: "More agents at",
-  /** @type {(level: string, time: string, agents: string) => string} */
+  /** @type {(level: string, time: string, agents: string[]) => string} */
   helpWould: (level, time, agents) =>
-    `More agents would bring it to ${level}. The most are needed on ${time}: ${agents}.`,
+    `More agents would bring it to ${level}. The most are needed on ${time}: ${listed(agents)}.`,
   history: "Imported history",
   historyHint:
     "A table with the columns time, offered and, if you have it, handling_s, in steps of 5 to 60 minutes. Or Asterisk's queue log.",

@@ -65,6 +65,7 @@ export const advice = {
   places: {
     agent: "Configuration › Agents",
     calendar: "Configuration › Opening hours",
+    campaign: "Campaigns",
     contact: "Contacts",
     flow: "Configuration › Flows",
     forecast: "Planning",

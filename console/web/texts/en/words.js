@@ -22,6 +22,7 @@ export const words = {
   "caller-leg-lost": "Caller lost",
   "caller-numbers": "Callers' numbers",
   calling: "Calling",
+  campaign: "Campaign",
   change: "Change",
   chat: "Chat",
   check: "Check",

@@ -1,5 +1,7 @@
 // The Russian texts of `../en/planning.js`.
 
+import { listed } from "./phrases.js";
+
 /** @import { Texts } from "../en.js" */
 
 /** @type {Texts["planning"]} */
@@ -57,10 +59,11 @@ export const planning = {
   forecastAbout: (all, low, high, zone) =>
     `Обращения за четверть часа: ${all} за неделю, вероятно от ${low} до ${high}. Время по зоне ${zone}.`,
   grace: "Допуск, минут",
-  agentsFor: (agents, queues, skills) => `${agents} для ${queues}${skills && ` (навыки: ${skills})`}.`,
+  agentsFor: (agents, queues, skills) =>
+    `Из них для ${listed(queues)} нужно ${agents}${skills.length > 0 ? `, с навыками ${listed(skills)}` : ""}.`,
   helpAt: "Дополнительные операторы в",
   helpWould: (level, time, agents) =>
-    `С дополнительными операторами будет ${level}. Больше всего их нужно в это время: ${time} — ${agents}.`,
+    `С дополнительными операторами будет ${level}. Больше всего их нужно в это время: ${time} — ${listed(agents)}.`,
   history: "Загруженная история",
   historyHint:
     "Таблица со столбцами time, offered и, если есть, handling_s с шагом от 5 до 60 минут. Или журнал очередей Asterisk.",

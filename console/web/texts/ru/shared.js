@@ -60,6 +60,7 @@ export const advice = {
   places: {
     agent: "Настройка › Операторы",
     calendar: "Настройка › Часы работы",
+    campaign: "Кампании",
     contact: "Обращения",
     flow: "Настройка › Сценарии",
     forecast: "Планирование",

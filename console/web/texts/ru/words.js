@@ -36,6 +36,7 @@ export const words = {
   "caller-leg-lost": "Связь с абонентом потеряна",
   "caller-numbers": "Номера абонентов",
   calling: "Вызов",
+  campaign: "Кампания",
   change: "Изменить",
   chat: "Чат",
   check: "Проверка",

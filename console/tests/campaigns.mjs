@@ -1,0 +1,71 @@
+// An administrator makes a campaign from a file, and an agent previews its leads. What the file says stays text.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { Person, run } from "./browser.mjs";
+import { beginShift } from "./voices.mjs";
+
+const NAME = "<img src=x onerror=alert(1)>";
+const LEADS = `Name,Line,Time zone,Consent,<b>Plan</b>
+${NAME},020 7946 0101,America/Chicago,web form,<b>Gold</b>
+=1+1,020 7946 0102,,letter,Basic
+Ann Again,020 7946 0101,,letter,Basic
+Bob Roe,020 7946 0103,,no <b>!</b>,Basic
+`;
+
+await run(async () => {
+  const ada = await Person.signIn("ada");
+  await ada.press("Campaigns");
+  await ada.press("New campaign");
+  await ada.type("Name", "renewals");
+  await ada.type("Queue", "sales");
+  await ada.pick("Mode", "Preview");
+  const file = { name: "leads.csv", mimeType: "text/csv", buffer: Buffer.from(LEADS) };
+  await ada.within.getByLabel("File of leads").setInputFiles(file);
+  await ada.press("Create and import");
+  await ada.sees(/which column has the telephone numbers.*Name the column/);
+  // The browser logs the node's refusal.
+  assert.deepEqual(
+    ada.errors.splice(0).map((text) => text.split("/").at(-1)),
+    ["ImportLeads"],
+  );
+  await ada.type("Named column 1", "Line");
+  await ada.checkPage();
+  await ada.press("Import");
+  await ada.sees(/does not say its country\. Import again/);
+  await ada.press("Import again");
+  await ada.type("Country of the numbers", "gb");
+  await ada.press("Import");
+  await ada.sees("2 leads were added.");
+  await ada.sees(/Line 4.* has a number of an earlier lead/);
+  await ada.sees(/Line 5.* has "no <b>!<\/b>" as its consent/);
+  await ada.checkPage();
+  await ada.press("Start");
+  await ada.sees("No agent of queue sales is logged in with a phone.");
+
+  const amy = await beginShift("amy", { viewport: { width: 360, height: 740 } });
+  const lead = amy.page.getByRole("region", { name: "Lead" });
+  for (const text of [NAME, "<b>Plan</b>", "<b>Gold</b>", "America/Chicago", "web form"]) await amy.sees(text, lead);
+  await amy.sees("Reserved for a campaign");
+  await amy.checkPage();
+  await amy.press("Skip");
+  await amy.sees("=1+1", lead);
+  await amy.press("No more calls");
+  await amy.sees("No campaign calls this person again.");
+
+  await ada.sees("Finished");
+  await ada.checkPage();
+  await ada.press("Export attempts: renewals");
+  const [download] = await Promise.all([ada.page.waitForEvent("download"), ada.press("Export CSV")]);
+  const [, first, second] = readFileSync(await download.path(), "utf8").split("\r\n");
+  assert(first.includes(`,${NAME},`) && first.includes(",skipped,"), first);
+  assert(second.includes(",'=1+1,"), second);
+
+  await ada.press("Settings: renewals");
+  await ada.sees("Tries and answering machines");
+  await ada.checkPage();
+  await ada.press("Campaigns");
+  await ada.press("Remove");
+  await ada.press("Remove");
+  await ada.sees("There is no campaign yet");
+});
