@@ -5,7 +5,7 @@ use tandem_routing::{
     entity::{Choice, ContactState},
     name::{CallerNumber, Name},
     settings::{self, Answering, Kind},
-    time::{ClusterTime, Millis},
+    time::{ClusterTime, Millis, UtcMillis},
     trunk::Encryption,
 };
 
@@ -48,6 +48,9 @@ pub struct SipView {
     pub is_placed: bool,
     /// Present on a lead's leg. The law counts it from when their phone begins to ring.
     pub shortest_ring: Option<Millis>,
+    /// Present on a lead's leg: their hours are known to be open until then. An entry may be committed long after its time, when
+    /// the majority was gone in between.
+    pub dial_before: Option<UtcMillis>,
     /// True while this leg rings a phone that is to answer by itself (RFC 5373).
     pub asks_to_answer: bool,
     /// Present on the leg of rescuers whom an agent has consulted.
@@ -128,6 +131,9 @@ impl Machine {
                 .agent_on(leg)
                 .map(|agent| self.encryption_of(Some(agent), self.seats_of(agent))),
             shortest_ring: self.attempt_of_leg(leg.id).map(|row| self.shortest_ring_of(row)),
+            dial_before: self.attempt_of_leg(leg.id).map(|row| {
+                UtcMillis(row.began.0 + self.campaign_rules(row.tenant, &row.campaign).ring.0)
+            }),
             asks_to_answer: self.asks_phone_to_answer(leg),
             is_placed: leg.role == LegRole::Caller
                 && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),

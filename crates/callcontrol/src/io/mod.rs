@@ -71,7 +71,7 @@ pub struct Now {
     pub instant: Instant,
     /// The cluster's clock: what is recorded.
     pub cluster: ClusterTime,
-    /// Wall time: the age of nonces only.
+    /// Wall time: the age of nonces, and of a call to a lead.
     pub wall: WallSeconds,
 }
 

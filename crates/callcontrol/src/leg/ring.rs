@@ -91,6 +91,10 @@ impl Core {
         if !self.may_invite(now, leg) {
             return;
         }
+        let dial_before = leg.view.as_ref().and_then(|view| view.sip.dial_before);
+        if dial_before.is_some_and(|before| now.wall.0 > before.0 / 1_000) {
+            return self.cannot_ring(leg);
+        }
         let of_trunk = self.trunk_state(leg).map(|line| line.trunk.encryption);
         if let Some(policy) = of_trunk.or_else(|| leg.view.as_ref()?.sip.encryption) {
             leg.media.encryption.policy = policy;

@@ -235,6 +235,13 @@ pub struct Survey {
     needs_entry: bool,
 }
 
+struct NextPlaces {
+    /// The retries that are due, and then the fresh leads.
+    places: Vec<(Place, Progress)>,
+    /// A further retry is due by the leader's clock alone.
+    is_late: bool,
+}
+
 /// The calls that one campaign wants.
 #[derive(Debug)]
 struct Order {
@@ -388,7 +395,7 @@ impl Survey {
         for at in 0..self.orders.len() {
             let order = &self.orders[at];
             let most = if order.is_short { PICKS_MAX } else { order.calls.len() };
-            let (places, is_late) = self.next_places(&order.campaign, most, node)?;
+            let NextPlaces { places, is_late } = self.next_places(&order.campaign, most, node)?;
             let picks =
                 places.into_iter().map(|(place, progress)| self.pick(order, place, progress, node));
             self.orders[at].picks = picks.collect::<Result<_, _>>()?;
@@ -397,13 +404,12 @@ impl Survey {
         Ok(())
     }
 
-    /// The retries that are due and then the fresh leads, and whether a further retry is due by the leader's clock alone.
     fn next_places<S: Surroundings>(
         &self,
         campaign: &Campaign,
         most: usize,
         node: &S,
-    ) -> Result<(Vec<(Place, Progress)>, bool), S::Error> {
+    ) -> Result<NextPlaces, S::Error> {
         let after = RetryPlace { lead: LeadId(campaign.retried.lead.0 + 1), ..campaign.retried };
         let end = RetryPlace { due: self.now.max(self.applied) + Millis(1), lead: LeadId(0) };
         let [from, to] = [after, end].map(|place| Stored::retry(self.group, campaign.id, place));
@@ -417,7 +423,7 @@ impl Survey {
             .map(|lead| (Place::Fresh(LeadId(lead)), Progress::default()));
         let places =
             due.into_iter().map(|(place, progress)| (Place::Retry(place), progress)).chain(fresh);
-        Ok((places.take(most).collect(), !late.is_empty()))
+        Ok(NextPlaces { places: places.take(most).collect(), is_late: !late.is_empty() })
     }
 
     fn pick<S: Surroundings>(

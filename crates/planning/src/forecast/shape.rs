@@ -93,13 +93,14 @@ fn sums(shape: &BySlot, days: &Weighted<'_, '_>, width: usize) -> [BySlot; 3] {
         }
     }
     let mut around = [[0.0; SLOTS]; 3];
-    for slot in 0..SLOTS {
-        for near in slot.saturating_sub(width)..SLOTS.min(slot + width + 1) {
-            let weight = 1.0 - slot.abs_diff(near) as f64 / (width + 1) as f64;
-            around[0][slot] += weight * own[0][near];
-            around[1][slot] += weight * own[1][near];
-            around[2][slot] += weight * weight * own[2][near];
-        }
+    let neighbours = |slot: usize| {
+        (slot.saturating_sub(width)..SLOTS.min(slot + width + 1)).map(move |near| (slot, near))
+    };
+    for (slot, near) in (0..SLOTS).flat_map(neighbours) {
+        let weight = 1.0 - slot.abs_diff(near) as f64 / (width + 1) as f64;
+        around[0][slot] += weight * own[0][near];
+        around[1][slot] += weight * own[1][near];
+        around[2][slot] += weight * weight * own[2][near];
     }
     around
 }

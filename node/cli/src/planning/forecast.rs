@@ -191,7 +191,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), CliError> {
                 );
             }
             Command::Import { source, queue, named } => {
-                return source.as_history(session, queue, named, form).await;
+                return source.import_history(session, queue, named, form).await;
             }
             Command::List => return output::print(form, &overview(&session).await?, list),
             Command::Mark(mark) => {

@@ -83,7 +83,7 @@ impl Source {
         }
     }
 
-    pub(super) async fn as_history(
+    pub(super) async fn import_history(
         self,
         mut session: Session,
         queue: String,
@@ -115,7 +115,7 @@ impl Source {
         show(form, &session.change(&request, PlanningClient::import_history).await?, "contacts")
     }
 
-    pub(super) async fn as_shifts(
+    pub(super) async fn import_shifts(
         self,
         mut session: Session,
         agent: Option<String>,

@@ -160,7 +160,7 @@ pub(crate) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Patterns => return output::print(form, &overview(&session).await?, patterns),
             Command::Import { source, agent, skip_unknown } => {
-                return source.as_shifts(session, agent, skip_unknown, form).await;
+                return source.import_shifts(session, agent, skip_unknown, form).await;
             }
             Command::List(Report { days, whose, csv }) => {
                 let reply =

@@ -2,7 +2,7 @@
 
 use tandem_cluster::limits::{LEAD_ATTRIBUTES_MAX, LEAD_NUMBERS_MAX};
 
-use super::{LEADS_PER_REQUEST_MAX, unguarded};
+use super::unguarded;
 use crate::{
     lines::Line,
     planning::{
@@ -13,6 +13,8 @@ use crate::{
 
 /// Rows that tell whether a column has telephone numbers.
 const SAMPLE_ROWS: usize = 500;
+/// A node holds several copies of a request while it works on it.
+const ROWS_PER_REQUEST: usize = 2_000;
 /// Every lead of a request repeats the titles of its attributes. Together they take at most so much of it.
 const TITLE_BYTES_PER_REQUEST: usize = 1024 * 1024;
 
@@ -310,7 +312,7 @@ impl Layout {
 
     pub(super) fn rows_per_request(&self) -> usize {
         let bytes: usize = self.attributes().map(|(_, title)| title.len() + 6).sum();
-        (TITLE_BYTES_PER_REQUEST / bytes.max(1)).clamp(1, LEADS_PER_REQUEST_MAX)
+        (TITLE_BYTES_PER_REQUEST / bytes.max(1)).clamp(1, ROWS_PER_REQUEST)
     }
 
     pub(super) fn notes(&self) -> Vec<String> {

@@ -1,5 +1,6 @@
 //! Reads what has come into queues, from the figures and from imports, and forecasts from it.
 
+use std::collections::btree_map::Entry;
 use std::{collections::BTreeMap, ops::Range};
 
 use tandem_cluster::{
@@ -138,8 +139,8 @@ impl Sources {
                 // Queues share their days, and most of them need the same ones.
                 let first = Quarter(first.0 - first.0 % (64 * SLOTS as u32));
                 let key = (text, zone, when_closed(queue).is_some(), first);
-                if !all_days.contains_key(&key) {
-                    all_days.insert(key, days(key, wanted.end)?);
+                if let Entry::Vacant(place) = all_days.entry(key) {
+                    place.insert(days(key, wanted.end)?);
                 }
                 let marks = plans
                     .marks
@@ -257,7 +258,8 @@ impl Sources {
     ) -> Result<Vec<Span>, Status> {
         let mut covered = Vec::new();
         for Import { id, spec, .. } in imports.iter().rev() {
-            let own = without(&joined(vec![spec.from.0.max(first.utc_ms())..spec.to.0]), &covered);
+            let whole = spec.from.0.max(first.utc_ms())..spec.to.0;
+            let own = without(&joined(vec![whole]), &covered);
             for stretch in own.iter().map(in_quarters) {
                 history.empty(&stretch);
                 let days = stretch.start.0 / SLOTS as u32..stretch.end.0.div_ceil(SLOTS as u32);

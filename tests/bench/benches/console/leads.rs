@@ -25,9 +25,12 @@ pub(crate) async fn run(report: &mut Report, programs: &Path) -> Result<()> {
     cluster.tandem(&["queue", "put", "sales"])?;
     cluster.tandem(&["tenant", "set", "default", "--country", "+49", "--dial-region", "DE"])?;
     report.heading("Importing leads");
-    for (campaign, leads, within_s) in
-        [("million", 1_000_000, 60.0), ("ten-million", 10_000_000, 600.0)]
-    {
+    report.say("The first import also fills the buffers of the stores, as any first load does.");
+    for (campaign, leads, within_s) in [
+        ("first", 1_000_000, 60.0),
+        ("second", 1_000_000, 60.0),
+        ("ten-million", 10_000_000, 600.0),
+    ] {
         let path = dir.path().join("leads.csv");
         write_leads(&path, leads)?;
         cluster.tandem(&["campaign", "put", campaign, "--queue", "sales"])?;

@@ -195,10 +195,11 @@ fn judge_request(
         }
         let used = world.checks.used.entry(leg.id).or_default();
         used.0 = used.0.max(number);
+        // Only the node that has dialled a lead knows of their answer, and must not leave them in silence.
+        let ends_lost_call = method == "BYE" && world.side_of(node).rings_without_owner(leg);
         if !again
             && leg.owner.node != NodeId(node)
-// Only the node that has dialled a lead knows of their answer, and must not leave them in silence.
-&& !(method == "BYE" && world.side_of(node).rings_without_owner(leg))
+            && !ends_lost_call
             && !super::alone::judge::is_overtaken_by_a_merge(world, node, leg, number)
         {
             wrong.push(format!("{} is owned by {:?}", leg.id, leg.owner));

@@ -2,6 +2,8 @@
 //!
 //! `docs/performance/campaigns.md` has the model, and the figures that these tests print.
 
+#![expect(clippy::disallowed_macros, reason = "the manual has the figures that these tests print")]
+
 mod shift;
 
 use tandem_seed::Dice;
@@ -32,8 +34,8 @@ fn shown(model: Model) -> Figures {
 /// whole seconds. Returns the busy minutes of an hour, and the percentage of abandoned calls.
 fn with_fixed_lines(model: Model, lines: usize) -> (f64, f64) {
     let (mut dice, end_ms) = (Dice::new(SEED), model.hours * 3_600_000);
-    let (mut ringing, mut held, mut busy): (Vec<(u64, Fate)>, Vec<(u64, u64)>, Vec<u64>) =
-        <_>::default();
+    let (mut ringing, mut held, mut busy) =
+        (Vec::<(u64, Fate)>::new(), Vec::new(), Vec::<u64>::new());
     let (mut answered, mut abandoned, mut busy_s) = (0, 0, 0);
     for now in (0..end_ms).step_by(1_000) {
         busy.retain(|until| *until > now);

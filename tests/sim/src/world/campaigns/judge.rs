@@ -25,6 +25,7 @@ use crate::world::{
 #[derive(Debug)]
 struct Call {
     row: Attempt,
+    ring_ms: u64,
     ring_min_ms: u64,
     /// The node and the process that have dialled it.
     dialled_by: Option<(u64, u64)>,
@@ -81,12 +82,13 @@ impl Judge {
                 if applied.outcomes.iter().count() == 1 {
                     wrong.extend(self.judge_risk(machine, row, disk));
                 }
-                let ring_min_ms = machine.campaign_rules(TENANT, &row.campaign).ring_min.0;
+                let rules = machine.campaign_rules(TENANT, &row.campaign);
                 self.calls.insert(
                     call.leg,
                     Call {
                         row: row.clone(),
-                        ring_min_ms,
+                        ring_ms: rules.ring.0,
+                        ring_min_ms: rules.ring_min.0,
                         dialled_by: None,
                         invited: Vec::new(),
                         branches: BTreeSet::new(),
@@ -231,12 +233,19 @@ pub(in crate::world) fn sent(world: &mut World, node: u64, request: &Msg) -> Opt
     let clocks: Vec<u64> = world.nodes.keys().map(|node| world.local(*node)).collect();
     let (process, has_carrier) =
         (world.nodes[&node].process.as_ref()?.number, world.carrier.is_some());
+    let utc = crate::world::node::utc(world.now);
     let call = world.checks.campaigns.calls.get_mut(&leg)?;
     let lead = call.row.lead_id.0;
     match request.method().as_str() {
         "INVITE" if request.tag_of_to().is_none() => {
             if *call.dialled_by.get_or_insert((node, process)) != (node, process) {
                 return Some(format!("K1: lead {lead} is called twice for one attempt"));
+            }
+            // A wall clock has whole seconds.
+            if call.branches.is_empty() && utc.0 > call.row.began.0 + call.ring_ms + 1_000 {
+                return Some(format!(
+                    "K1: lead {lead} is called long after their hours were checked"
+                ));
             }
             if call.branches.insert(request.branch()) {
                 call.invited = clocks;

@@ -272,7 +272,9 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
         Action::Queue(_) | Action::Dial { .. } => step.otherwise.is_none(),
         _ => false,
     };
-    (!is_meant).then(|| format!("lost: {id} is bid farewell in step {}", step.name))
+    let has_opted_out = machine.attempt_of_leg(id).is_some_and(|row| row.has_opted_out);
+    (!is_meant && !has_opted_out)
+        .then(|| format!("lost: {id} is bid farewell in step {}", step.name))
 }
 
 fn deadline(machine: &Machine, visit: &Visit) -> Option<String> {
