@@ -90,6 +90,7 @@ export const campaigns = {
     "opted-out": "Widersprochen",
     "no-consent": "Keine Einwilligung",
     erased: "Gelöscht",
+    missing: "Fehlt",
   },
   resultsTitle: "Ergebnisse",
   ringing: "Klingeln",

@@ -92,6 +92,7 @@ export const campaigns = {
     "opted-out": "Opted out",
     "no-consent": "No consent",
     erased: "Erased",
+    missing: "Missing",
   },
   resultsTitle: "Results",
   ringing: "Ringing",

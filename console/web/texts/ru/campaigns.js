@@ -86,6 +86,7 @@ export const campaigns = {
     "opted-out": "Отказ от звонков",
     "no-consent": "Нет согласия",
     erased: "Стёрт",
+    missing: "Отсутствует",
   },
   resultsTitle: "Результаты",
   ringing: "Идёт вызов",

@@ -12,7 +12,6 @@ use tandem_routing::{limits::NUMBER_LEN_MAX, name::CallerNumber};
 use tonic::Status;
 
 use super::records::Scan;
-use crate::cluster::storage::leads;
 use crate::{
     api::{
         Api,
@@ -20,7 +19,7 @@ use crate::{
         paging::{Cursor, Look},
         read::View,
     },
-    cluster::storage::Store,
+    cluster::storage::{Store, leads},
 };
 
 /// How long an erasure looks for a record of its caller.

@@ -1,7 +1,9 @@
 //! Reads what has come into queues, from the figures and from imports, and forecasts from it.
 
-use std::collections::btree_map::Entry;
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, btree_map::Entry},
+    ops::Range,
+};
 
 use tandem_cluster::{
     figures::block::{Grain, Subject},
