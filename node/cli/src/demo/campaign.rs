@@ -7,8 +7,7 @@ use tandem_phone::{AfterAnswer, AnswerPolicy, Phone, PhoneConfig, World};
 
 use super::sites::{Place, SITES};
 
-/// They are in a range that is reserved for drama.
-const LEADS: usize = 1_000;
+const LEADS: usize = 200;
 const FIRST_NAMES: [&str; 7] = ["Alex", "Bea", "Chris", "Dana", "Eli", "Fran", "Gil"];
 const LAST_NAMES: [&str; 5] = ["Archer", "Baker", "Carter", "Draper", "Elder"];
 const PLANS: [&str; 3] = ["Basic", "Family", "Premium"];
@@ -17,13 +16,18 @@ fn carrier(place: &Place) -> SocketAddr {
     place.address(SITES.len(), 50, 5060)
 }
 
+/// The numbers are in a range that is reserved for drama.
+fn number(lead: usize) -> String {
+    format!("+447700900{lead:03}")
+}
+
 /// Makes the campaign. It is small, so that the callers of the drills still find agents.
 pub(super) async fn found(place: &Place) -> Result<()> {
     let mut leads = "Name,Phone,Consent,Plan\n".to_owned();
     for at in 0..LEADS {
         let (first, last) =
             (FIRST_NAMES[at % FIRST_NAMES.len()], LAST_NAMES[at % LAST_NAMES.len()]);
-        writeln!(leads, "{first} {last},+447700900{at:03},contract,{}", PLANS[at % PLANS.len()])?;
+        writeln!(leads, "{first} {last},{},contract,{}", number(at), PLANS[at % PLANS.len()])?;
     }
     fs::write(place.dir.join("leads.csv"), leads)?;
     for words in [
@@ -37,18 +41,18 @@ pub(super) async fn found(place: &Place) -> Result<()> {
     Ok(())
 }
 
-pub(super) async fn start(place: &Place, world: &World) -> Result<Phone> {
+pub(super) async fn start(place: &Place, world: &World) -> Result<Vec<Phone>> {
     let policy = AnswerPolicy::Answer {
         ring_after_ms: 500,
         answer_after_ms: 6_000,
         then: AfterAnswer::HangUpAfter { talk_ms: 30_000 },
     };
-    let customers = world
-        .phone(PhoneConfig {
-            lines: 16,
-            ..PhoneConfig::new("customers", "customers", carrier(place)).with_policy(policy)
-        })
-        .await?;
+    // A phone answers only to its own number.
+    let mut customers = Vec::new();
+    for number in (0..LEADS).map(number) {
+        let config = PhoneConfig::new(&number, &number, carrier(place)).with_policy(policy.clone());
+        customers.push(world.phone(config).await?);
+    }
     place.tandem(&["campaign", "start", "renewals"]).await?;
     Ok(customers)
 }
