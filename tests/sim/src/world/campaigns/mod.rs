@@ -110,7 +110,9 @@ impl World {
         }
         self.dialling.next_round = self.now + ROUND.0;
         if self.consensus.is_none() {
-            self.log.any_life().filter(|_| self.quorum)?;
+            if !self.quorum || self.log.any_life().is_none() {
+                return None;
+            }
             let command =
                 self.dialling.round(&self.log.machine, Log::now(self.now), &self.checks.calling)?;
             self.command(command).expect("the machine takes it");
