@@ -1,7 +1,7 @@
 //! Forecasts a queue's contacts: each day's total, times the shape of its weekday.
 //!
-//! [`past`] lays the history out by the clock, and [`outages`] takes out what cannot have been demand. [`level`] follows the
-//! totals, [`shape`] their spread over the day, and [`range`] says how far off a forecast may be. Small queues have little
+//! `past` lays the history out by the clock, and `outages` takes out what cannot have been demand. `level` follows the
+//! totals, `shape` their spread over the day, and `range` says how far off a forecast may be. Small queues have little
 //! to learn from, so every estimate is drawn towards a plainer one by as much as it could be chance.
 
 mod handling;
