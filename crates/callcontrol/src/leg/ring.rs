@@ -92,7 +92,8 @@ impl Core {
             return;
         }
         let dial_before = leg.view.as_ref().and_then(|view| view.sip.dial_before);
-        if dial_before.is_some_and(|before| now.wall.0 > before.0 / 1_000) {
+        // Without a lease the INVITE would be held back, and could leave when the lead's hours are over.
+        if dial_before.is_some_and(|before| now.wall.0 > before.0 / 1_000 || !self.may_act(now)) {
             return self.cannot_ring(leg);
         }
         let of_trunk = self.trunk_state(leg).map(|line| line.trunk.encryption);
