@@ -97,6 +97,33 @@ const PAGES = {
     icon: "M2.5 3.5h11v10h-11zM2.5 6.5h11M5.5 2v3M10.5 2v3",
     hasTeams: () => route.value.query.get("tab") === "adherence",
   },
+  quality: {
+    title: t.quality.title,
+    load: async () => (await import("./pages/quality.js")).QualityPage,
+    needs: "Reviews.Quality",
+    icon: "M8 2l1.8 3.9 4.2.5-3.1 2.9.8 4.2L8 11.4l-3.7 2.1.8-4.2L2 6.4l4.2-.5z",
+    hasTeams: true,
+  },
+  reviews: {
+    title: t.reviews.title,
+    load: async () => (await import("./pages/reviews/index.js")).ReviewsPage,
+    needs: "Reviews.List",
+    icon: "M2.5 2.5h11v11h-11zM5.25 8.25l2 2 3.5-4.25",
+    hasTeams: () => !route.value.query.get("id"),
+  },
+  forms: {
+    title: t.forms.title,
+    load: async () => (await import("./pages/forms/index.js")).FormsPage,
+    needs: "Forms.List",
+    icon: "M3.5 2h9v12h-9zM6 5.5h4M6 8h4M6 10.5h2",
+    hasTeams: () => route.value.query.get("tab") === "report",
+  },
+  articles: {
+    title: t.articles.title,
+    load: async () => (await import("./pages/articles.js")).ArticlesPage,
+    needs: "Articles.Search",
+    icon: "M8 4.5C6.5 3 4 3 2 3v9.5c2 0 4.5 0 6 1.5 1.5-1.5 4-1.5 6-1.5V3c-2 0-4.5 0-6 1.5V14",
+  },
   desk: {
     title: t.desk.title,
     load: async () => (await import("./pages/desk/index.js")).DeskPage,

@@ -11,6 +11,9 @@ const whole = new Intl.NumberFormat(undefined, { maximumFractionDigits: 0 });
 /** @param {number | undefined} value */
 export const count = (value) => (value === undefined ? NONE : whole.format(value));
 
+/** @param {number} value */
+export const decimal = (value, digits = 1) => value.toLocaleString(undefined, { maximumFractionDigits: digits });
+
 /** @param {number | undefined} ppm */
 export const percent = (ppm) => (ppm === undefined ? NONE : t.units.percent(Math.floor(ppm / 10_000)));
 

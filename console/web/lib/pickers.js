@@ -23,6 +23,8 @@ const BOXES_SHOWN = 8;
 /** @param {{ name: string }[]} rows */
 const names = (rows) => rows.map((row) => row.name);
 const own = () => ({ tenant: tenant() });
+const formsFor = (/** @type {string} */ purpose) => async () =>
+  names((await call("Forms.List", { purpose, ...own() })).forms);
 
 /**
  * For each kind, the call that lists it and how its names are read. Only agents are too many to read them all.
@@ -51,7 +53,9 @@ const LISTS = {
     ],
   ],
   queue: ["Queues.List", async () => (await call("Queues.List", own())).queues.map((row) => row.queue?.name ?? "")],
+  script: ["Forms.List", formsFor("script")],
   site: ["Sites.List", async () => names((await call("Sites.List", {})).sites)],
+  survey: ["Forms.List", formsFor("survey")],
   team: ["Teams.List", async () => names((await call("Teams.List", own())).teams)],
   trunk: ["Trunks.List", async () => names((await call("Trunks.List", {})).trunks)],
 };

@@ -3,9 +3,11 @@
 import * as administration from "./de/administration.js";
 import * as campaigns from "./de/campaigns.js";
 import * as center from "./de/center.js";
+import * as forms from "./de/forms.js";
 import * as operations from "./de/operations.js";
 import * as phone from "./de/phone.js";
 import * as planning from "./de/planning.js";
+import * as quality from "./de/quality.js";
 import * as setUp from "./de/set-up.js";
 import * as shared from "./de/shared.js";
 import * as teams from "./de/teams.js";
@@ -16,9 +18,11 @@ export const texts = {
   ...administration,
   ...campaigns,
   ...center,
+  ...forms,
   ...operations,
   ...phone,
   ...planning,
+  ...quality,
   ...setUp,
   ...shared,
   ...teams,

@@ -28,7 +28,7 @@ export function titled(definition, owner = "") {
   const words = key.replace(/_ms$/, "").replaceAll("_", " ");
   const title = find(t.settings.titles) ?? words.charAt(0).toUpperCase() + words.slice(1);
   const refer = (/** @type {Definition} */ own) =>
-    own.shape === "name" && !own.kind ? { ...own, kind: find(REFERS_TO) ?? "" } : own;
+    own.shape === "name" && ["", "form"].includes(own.kind) ? { ...own, kind: find(REFERS_TO) ?? "" } : own;
   return {
     ...refer(definition),
     title: shape === "millis" || inner[0]?.shape === "millis" ? t.configuration.inSeconds(title) : title,

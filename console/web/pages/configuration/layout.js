@@ -20,7 +20,7 @@ const LAYOUTS = {
   },
   calendar: { basic: "name source" },
   campaign: {
-    basic: "name queue mode description shown_number hours flow zones",
+    basic: "name queue mode description shown_number hours flow script zones",
     tries:
       "tries_max day_tries_max week_tries_max month_tries_max retry_busy_ms retry_not_answered_ms retry_failed_ms retry_abandoned_ms retry_machine_ms machine_message",
     pace: "ring_ms ring_min_ms preview_ms keep_free calls_max calls_per_second_max",
@@ -35,7 +35,7 @@ const LAYOUTS = {
     waiting: "greeting music announce announce_every_ms place_may_rise messages exit_keys callback offer_messages",
     routing:
       "requirement weight step also urgency last_agent reserve_after_ms site_choice widen_after_ms balance service_level_percent patience_ms",
-    desk: "ring_ms after_decline alert_info hold_max_ms wrap_up_max_ms outcomes record_url rating",
+    desk: "ring_ms after_decline alert_info hold_max_ms wrap_up_max_ms outcomes record_url script rating survey",
     recording:
       "record_percent record_notice record_decline_key record_required record_keep_days record_pause_max_ms record_forbidden record_private_hold",
     callingOut: `shown_number ${CALLING_OUT}`,
@@ -49,7 +49,7 @@ const LAYOUTS = {
   tenant: {
     basic: "name dial_region countries break_reasons",
     callingOut: `${CALLING_OUT} outside_call_max_ms calling_hours do_not_call do_not_call_lists`,
-    recording: "recording_sites compact_recordings tell_agents",
+    recording: "recording_sites compact_recordings tell_agents hide_agent_figures",
     quotas: "queues numbers agents contacts flows prompts_s voicemail_s recordings_s",
   },
   trunk: {
@@ -80,7 +80,7 @@ export function layOut(kind, settings) {
 }
 
 /**
- * What a name refers to, where the node does not say it because that thing need not exist yet. People may
+ * What a name refers to, where the node does not say it because that thing need not exist yet, or says only "form". People may
  * write `words` as they like, and a name is made of them.
  * @type {Record<string, string>}
  */
@@ -97,5 +97,7 @@ export const REFERS_TO = {
   list: "list",
   outcomes: "words",
   "queue.shown_number": "number",
+  script: "script",
+  survey: "survey",
   transfer: "number",
 };

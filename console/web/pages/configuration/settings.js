@@ -84,7 +84,7 @@ export function Settings() {
   const title = isNew ? t.configuration.create(word(kind)) : ofExisting;
   const members = kind === "team" && !isNew && html`<${Members} key=${name} team=${name} />`;
   return html`<div class="master">
-    ${card({}, html`<nav aria-label=${t.configuration.kind}><ul class="names">${kinds.map(link)}</ul></nav>`)}
+    ${card({}, html`<nav aria-label=${t.configuration.kind}><ul class="names">${kinds.map(link)}${may("Forms.List") && html`<li><a href=${address("forms")}>${t.forms.title}</a></li>`}</ul></nav>`)}
     ${isNew || name ? html`<div class="stack">${card({ title }, thing)}${members}</div>` : html`<${Things} key=${kind} kind=${kind} />`}
   </div>`;
 }

@@ -15,15 +15,22 @@ export function useCaller() {
   return { caller: typed.trim(), callerField };
 }
 
-export const askedDays = () => ({ from: asked("from") || daysAgo(0), to: asked("to") || daysAgo(0) });
+/** Unless the address says otherwise, they begin so many days before today. */
+export const askedDays = (daysBack = 0) => ({
+  from: asked("from") || daysAgo(daysBack),
+  to: asked("to") || daysAgo(0),
+});
 
-export const askedTime = () => ({ from_utc_ms: midnight(askedDays().from), to_utc_ms: midnight(askedDays().to, 1) });
+export const askedTime = (daysBack = 0) => ({
+  from_utc_ms: midnight(askedDays(daysBack).from),
+  to_utc_ms: midnight(askedDays().to, 1),
+});
 
-export const dayFilters = () =>
+export const dayFilters = (daysBack = 0) =>
   /** @type {const} */ (["from", "to"]).map((end) =>
     field(
       t.common[end],
-      dateInput(askedDays()[end], (day) => ask({ [end]: day })),
+      dateInput(askedDays(daysBack)[end], (day) => ask({ [end]: day })),
     ),
   );
 

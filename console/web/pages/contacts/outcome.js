@@ -13,6 +13,7 @@ import { t } from "../../texts.js";
  * What is absent stays as it is.
  * @typedef {object} Edited
  * @property {string} [code]
+ * @property {string} [over] The script's outcome when the code was chosen. One that it sets later goes before that code.
  * @property {string} [note] What is added.
  * @property {string} [signature] It is made once, so that a second try adds the same text and the node knows it.
  * @property {string} [rewritten] The whole note, corrected.
@@ -38,27 +39,28 @@ function signature(author) {
 
 /**
  * `note` is `undefined` for one that is there and may not be shown.
- * @param {{ id: string, agent?: string, codes: string[], code?: string, note?: string, mayRewrite?: boolean, saved?: () => void }} props
+ * @param {{ id: string, agent?: string, codes: string[], code?: string, scripted?: string, note?: string, mayRewrite?: boolean, saved?: () => void }} props
  */
-export function OutcomeForm({ id, agent, codes, code: known = "", note, mayRewrite, saved }) {
+export function OutcomeForm({ id, agent, codes, code: known = "", scripted = "", note, mayRewrite, saved }) {
   const [edited, setEdited] = useState(() => /** @type {Edited} */ (unsaved(id)));
   const author = agentName(ownAgent()) || ownName();
   const edit = (/** @type {Edited} */ part) => {
     setEdited({ ...edited, ...part });
     keepUnsaved(id, { ...edited, ...part });
   };
-  const [code, setCode] = [edited.code ?? known, (/** @type {string} */ code) => edit({ code })];
+  const chosen = (edited.over ?? "") === scripted ? edited.code : undefined;
+  const [code, setCode] = [chosen ?? known, (/** @type {string} */ code) => edit({ code, over: scripted })];
   const run = async () => {
     const added_note = edited.note?.trim() ? `${edited.note.trim()}\n(${edited.signature ?? signature(author)})` : "";
     await change("Contacts.SetOutcome", {
       id,
       agent,
-      code: edited.code?.trim(),
+      code: chosen?.trim(),
       note: edited.rewritten,
       added_note,
       tenant: tenant(),
     });
-    setEdited({ code: edited.code });
+    setEdited({ code: chosen, over: scripted });
     keepUnsaved(id, null);
     saved?.();
     return t.contacts.outcomeSaved;

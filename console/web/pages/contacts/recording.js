@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call, change, currentNode, failureOf, post } from "../../lib/api.js";
-import { action, button, dialogForm, field, input, openDialog } from "../../lib/controls.js";
+import { action, button, dialogForm, field, input, openDialog, tell } from "../../lib/controls.js";
 import { samplesOf, wav } from "../../lib/files.js";
 import { dateAndTime, duration, word } from "../../lib/format.js";
 import { displayName } from "../../lib/pickers.js";
@@ -15,6 +15,13 @@ import { t } from "../../texts.js";
 
 /** @import { Explanation, Recording } from "../../../api" */
 /** @typedef {{ url: string, said: number[], heard: number[] }} Sound */
+/** @typedef {{ id: string, agent: string, tenant: string }} OfReview Who may see a review hears its recording through it. */
+/**
+ * Lets another part of the page use the player.
+ * @typedef {object} Remote
+ * @property {() => number | undefined} atMs Where it is; `undefined` before it has played.
+ * @property {(ms: number) => void} playFrom
+ */
 
 const BARS = 200;
 const SAMPLES_PER_MS = 8;
@@ -25,15 +32,17 @@ const SLACK_MS = 60_000;
 /**
  * Fetches the audio, and finds the loudest sample of each channel for each bar.
  * @param {Recording} recording
+ * @param {OfReview} [review]
  * @returns {Promise<Sound>}
  */
-async function fetchSound({ contact, length_ms }) {
+async function fetchSound({ contact, length_ms }, review) {
   const pieces = [];
   const [said, heard] = [new Array(BARS).fill(0), new Array(BARS).fill(0)];
   let at = 0;
   try {
-    const request = { id: contact, tenant: tenant() };
-    const response = await post(currentNode(), "Recordings.Play", request, AbortSignal.timeout(FETCHED_WITHIN_MS));
+    const request = review ?? { id: contact, tenant: tenant() };
+    const name = review ? "Reviews.Play" : "Recordings.Play";
+    const response = await post(currentNode(), name, request, AbortSignal.timeout(FETCHED_WITHIN_MS));
     for await (const { audio } of messages(response)) {
       const piece = samplesOf(audio);
       pieces.push(piece);
@@ -49,12 +58,45 @@ async function fetchSound({ contact, length_ms }) {
   return { url: URL.createObjectURL(wav(pieces, 2)), said, heard };
 }
 
-/** @param {{ recording: Recording }} props */
-function Playback({ recording }) {
+/** @returns {Remote} */
+export const newRemote = () => ({ atMs: () => undefined, playFrom: () => {} });
+
+/**
+ * `moments` are marked in a line of their own.
+ * @param {{ recording: Recording, review?: OfReview, remote?: Remote, moments?: number[] }} props
+ */
+export function Playback({ recording, review, remote, moments = [] }) {
   const [sound, setSound] = useState(/** @type {Sound | null} */ (null));
   const [atMs, setAtMs] = useState(0);
   const audio = useRef(/** @type {HTMLAudioElement | null} */ (null));
   useEffect(() => () => URL.revokeObjectURL(sound?.url ?? ""), [sound]);
+  const fetching = useRef(/** @type {Promise<void> | undefined} */ (undefined));
+  const load = () => {
+    fetching.current ??= fetchSound(recording, review)
+      .then(setSound)
+      .finally(() => {
+        fetching.current = undefined;
+      });
+    return fetching.current;
+  };
+  const startMs = useRef(0);
+  const start = () => {
+    if (audio.current) audio.current.currentTime = startMs.current / 1_000;
+  };
+  // The button that has fetched the sound is gone, and the player's keys take its place.
+  useEffect(() => {
+    if (sound && document.activeElement === document.body) audio.current?.focus();
+  }, [sound]);
+  if (remote) {
+    remote.atMs = () => (audio.current ? 1_000 * audio.current.currentTime : undefined);
+    remote.playFrom = (ms) => {
+      startMs.current = ms;
+      start();
+      // A pause that interrupts the playing is no failure.
+      if (audio.current) audio.current.play().catch(() => {});
+      else load().catch((error) => tell(failureOf(error).message, true));
+    };
+  }
   const share = (/** @type {number} */ ms) => `${(100 * ms) / Math.max(1, recording.length_ms)}%`;
   /** @param {MouseEvent & { currentTarget: Element }} event */
   const seek = ({ clientX, currentTarget }) => {
@@ -76,7 +118,7 @@ function Playback({ recording }) {
       </li>`;
   };
   const names = /** @type {Record<string, string>} */ (t.recordings.marks);
-  const mayPlay = may("Recordings.Play") && recording.state !== "erased";
+  const mayPlay = may(review ? "Reviews.Play" : "Recordings.Play") && recording.state !== "erased";
   const onTimeUpdate = () => setAtMs(1_000 * (audio.current?.currentTime ?? 0));
   return html`
     <ol class="timeline">
@@ -89,9 +131,17 @@ function Playback({ recording }) {
           <span class="number">${duration(to_ms - from_ms)}</span>
         </li>`,
       )}
+      ${
+        moments.length > 0 &&
+        html`<li>
+          <span>${t.reviews.comments}</span>
+          <span class="track" aria-hidden="true">${moments.map((ms) => html`<i class="gap" style=${{ left: share(Math.min(ms, recording.length_ms)) }} />`)}</span>
+          <span class="number">${moments.length}</span>
+        </li>`
+      }
     </ol>
-    ${sound && html`<audio ref=${audio} controls autoplay src=${sound.url} aria-label=${t.recordings.one} onTimeUpdate=${onTimeUpdate} />`}
-    ${!sound && mayPlay && html`<p>${action(t.common.play, () => fetchSound(recording).then(setSound), "primary", { "aria-label": t.common.playThis(t.recordings.one) })}</p>`}`;
+    ${sound && html`<audio ref=${audio} controls autoplay src=${sound.url} aria-label=${t.recordings.one} onTimeUpdate=${onTimeUpdate} onLoadedMetadata=${start} />`}
+    ${!sound && mayPlay && html`<p>${action(t.common.play, load, "primary", { "aria-label": t.common.playThis(t.recordings.one) })}</p>`}`;
 }
 
 /** @param {{ id: string }} props */

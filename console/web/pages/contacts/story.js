@@ -11,6 +11,7 @@ import { may, seesNumbers } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
 import { card, facts, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
+import { Judging } from "./judging.js";
 import { contactActions, contactState } from "./live.js";
 import { OutcomeForm } from "./outcome.js";
 import { RecordingIfAny } from "./recording.js";
@@ -212,6 +213,7 @@ export function Story({ id }) {
       ${isLive && may("Contacts.Place") && html`<p class="row">${contactActions(contact)}</p>`}
       <${Supervise} contact=${contact} />
       ${mayBeRecorded && may("Recordings.Show") && html`<${RecordingIfAny} story=${story} />`}
+      <${Judging} story=${story} />
       ${card({ title: t.story.timeline }, html`${story.story_is_cut && notice(t.story.isCut, "warn")}${timeline(story)}`)}
       ${contact.queue && (!isPlaced(contact.direction) || contact.offers > 0) && card({ title: t.story.why }, why(story))}
       ${trail.length > 0 && card({ title: t.story.trail }, html`<ol class="events">${trail.map((mark) => html`<li><span class="muted">${duration(mark.at_ms)}</span> ${mark.text}</li>`)}</ol>`)}

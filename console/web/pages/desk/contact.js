@@ -6,19 +6,27 @@ import { action, button, cancel, closeDialog, openDialog, player } from "../../l
 import { duration, isPlaced, word } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { running } from "../../lib/own-phone.js";
-import { tenant } from "../../lib/route.js";
+import { address, tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { badge, facts, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { oversightActions, oversightBadges } from "../contacts/oversight.js";
 import { callBack, hasNumber, promise } from "./calling.js";
 import { Directory } from "./directory.js";
+import { linkFromDesk } from "./reading.js";
+import { saveBeforeTransfer } from "./script-work.js";
 
 /** @import { Contact, DeskContact, Guest } from "../../../api" */
-/** @import { Actions } from "./directory.js" */
+/** @import { Actions, Target } from "./directory.js" */
 
 /** A call has five parties at most: these, the caller, the agent, and the one whom the agent has called last. */
 const GUESTS_MAX = 2;
+
+/** @param {{ id: string } & Target} request */
+async function transfer(request) {
+  await saveBeforeTransfer(request.id);
+  return change("Conversations.Transfer", { ...request, tenant: tenant() });
+}
 
 /**
  * @param {string} id
@@ -29,7 +37,10 @@ function callAnother(id, agent, purpose) {
   /** @type {Actions} */
   const actions = (name, target) => {
     const start = (/** @type {"Conversations.Consult" | "Conversations.Transfer"} */ how) => () =>
-      change(how, { id, ...target, tenant: tenant() }).finally(closeDialog);
+      (how === "Conversations.Transfer"
+        ? transfer({ id, ...target })
+        : change(how, { id, ...target, tenant: tenant() })
+      ).finally(closeDialog);
     return html`
       ${action(t.desk.consult, start("Conversations.Consult"), "small", { "aria-label": `${t.desk.consult}: ${name}` })}
       ${purpose === "handOn" && action(t.desk.transfer, start("Conversations.Transfer"), "small", { "aria-label": `${t.desk.transfer}: ${name}` })}`;
@@ -51,7 +62,7 @@ function callActions({ id, state, direction, conversation, on_hold_ms, agent: le
   if (leader !== agent) return html`<span class="muted">${t.desk.takesPart(agentName(leader))}</span>`;
   const resume = (/** @type {string} */ label, /** @type {"" | "primary"} */ look) =>
     action(label, () => change("Conversations.Resume", which), look);
-  const complete = action(t.desk.complete, () => change("Conversations.Transfer", which), "primary");
+  const complete = action(t.desk.complete, () => transfer({ id }), "primary");
   if (conversation?.state === "briefing")
     return html`<span class="muted grow">${t.desk.briefing}</span>${resume(t.desk.skip, "")}`;
   if (conversation && conversation.state !== "holding") {
@@ -119,7 +130,7 @@ function Help({ contact }) {
  * @param {string} agent
  * @param {string[]} flows Those that collect digits.
  */
-export function contactCard({ contact, record_url, typed }, agent, flows) {
+export function contactCard({ contact, record_url, typed, review }, agent, flows) {
   if (!contact) return null;
   const { id, state, channel, direction, conversation, on_hold_ms, visit } = contact;
   const isMessage = visit?.voicemail_ms !== undefined;
@@ -140,7 +151,7 @@ export function contactCard({ contact, record_url, typed }, agent, flows) {
         ${oversightBadges(contact)}
         ${on_hold_ms === undefined ? badge(stateText, "accent") : badge(t.desk.onHold(duration(on_hold_ms)), contact.held_too_long ? "warn" : "")}
       </div>
-      <div class="row nowrap"><h2 class="caller grow">${contact.caller || t.desk.withheld}</h2>${state === "connected" && html`<span class="timer">${duration(contact.talked_ms)}</span>`}</div>
+      <div class="row nowrap"><h2 class="caller grow">${review ? t.reviews.one : contact.caller || t.desk.withheld}</h2>${state === "connected" && html`<span class="timer">${duration(contact.talked_ms)}</span>`}</div>
       ${facts([
         [
           direction === "incoming" ? t.contacts.called : t.calling.shownNumber,
@@ -153,7 +164,8 @@ export function contactCard({ contact, record_url, typed }, agent, flows) {
       ])}
       ${parties(contact, agent)}
       ${isMessage && (may("Contacts.GetVoicemail") ? player(id, t.desk.voicemail, hear) : html`<p class="hint">${t.desk.mayNotHear}</p>`)}
-      ${channel !== "voice" && !isMessage && state === "connected" && html`<p class="hint">${t.desk.textIsElsewhere}</p>`}
+      ${review && state === "connected" && html`<p>${linkFromDesk(address("reviews", { id: review }), t.reviews.openTask)}</p>`}
+      ${channel !== "voice" && !isMessage && !review && state === "connected" && html`<p class="hint">${t.desk.textIsElsewhere}</p>`}
       <${Help} key=${id} contact=${contact} />
       ${record_url.startsWith("https://") && html`<p><a href=${record_url} target="_blank" rel="noopener noreferrer">${t.desk.record}</a></p>`}
       <div class="row">${channel === "voice" ? callActions(contact, agent) : writtenActions(contact, agent)}</div>

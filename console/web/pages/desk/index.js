@@ -22,6 +22,8 @@ import { contactCard } from "./contact.js";
 import { LeadCard, useLead } from "./lead.js";
 import { Day, Recent, useRecent, Voicemails } from "./lists.js";
 import { Notes } from "./notes.js";
+import { Articles, OwnReviews } from "./reading.js";
+import { useScripts } from "./scripts.js";
 
 /** @import { DeskChoices, DeskContact, DeskState } from "../../../api" */
 
@@ -160,6 +162,7 @@ function Desk({ agent }) {
   for (const id of open.keys()) if (!isLive(id) && touched.get(id) === "saved") open.delete(id);
   for (const id of touched.keys()) if (!open.has(id)) touched.delete(id);
   const lead = useLead(desk, (id) => open.has(id));
+  const scripts = useScripts(desk, agent);
   if (!desk) return loading();
 
   const outcome = (/** @type {[string, DeskContact]} */ [id, shown]) => {
@@ -187,9 +190,11 @@ function Desk({ agent }) {
       ${!!desk.agent?.capacity.voice && html`<div class="row"><${PhoneOffer} agent=${agent} /></div>`}
       <${Calling} agent=${agent} queues=${desk.queues} isInCall=${isInCall} />
     </div>
-    ${open.size > 0 && html`<div class="stack">${[...open].map(outcome)}</div>`}
+    <div class="stack at-hand">${scripts}${[...open].map(outcome)}</div>
     <div class="stack">
+      <${Articles} agent=${agent} />
       <${Voicemails} agent=${agent} />
+      <${OwnReviews} agent=${agent} />
       <${Day} agent=${agent} />
       <${Recent} agent=${agent} queues=${desk.queues} list=${recent} />
       ${mayAsk && html`<p>${button(t.desk.notify, () => Notification.requestPermission().then(() => redraw({})), "small")}</p>`}

@@ -7,12 +7,17 @@ import { agentName, queueName } from "../../lib/names.js";
 import { useReading } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
+import { Store, usePart } from "../../lib/store.js";
 import { badge, card, html } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { OutcomeForm } from "../contacts/outcome.js";
+import { works } from "./script-work.js";
 
 /** @import { CallerHistoryReply, ContactRecord, DeskContact } from "../../../api" */
 /** @import { View } from "../../lib/ui.js" */
+
+/** @type {Store<any>} */
+const NO_SCRIPT = new Store(null);
 
 /** @param {ContactRecord} record */
 const entry = ({ id, began_utc_ms, queues, agents, talked_ms, end_reason, outcome, note }) => html`
@@ -32,6 +37,11 @@ export function Notes({
   saved,
 }) {
   const id = contact?.id ?? "";
+  // It stays known when the finished script has left the desk.
+  const work = useRef(works.get(id));
+  work.current = works.get(id) ?? work.current;
+  const scripted = usePart(work.current ?? NO_SCRIPT, () => work.current?.outcome ?? "");
+  const code = work.current?.newOutcome || outcome || scripted;
   const [saves, setSaves] = useState(0);
   const mayRead = isLive && seesNumbers() && may("Desk.CallerHistory") && contact?.direction !== "internal";
   // The node tells only of a live contact, and what it has told stays on the page after the end.
@@ -52,7 +62,7 @@ export function Notes({
   return html`
     ${card(
       { title: t.desk.outcomeOf(contact?.caller || word(contact?.channel ?? "")), actions },
-      html`<${OutcomeForm} id=${id} agent=${agent} codes=${outcomes} code=${outcome} note=${note} saved=${save} />`,
+      html`<${OutcomeForm} id=${id} agent=${agent} codes=${outcomes} code=${code} scripted=${scripted} note=${note} saved=${save} />`,
     )}
     ${!isSuperseded && (earlier.length > 0 || isUnsure) && card({ title: t.desk.earlier, about: isUnsure ? t.desk.earlierUnsure : "" }, html`<ul class="list earlier">${earlier.map(entry)}</ul>`)}`;
 }

@@ -68,6 +68,7 @@ export const advice = {
     contact: "Kontakte",
     flow: "Konfiguration › Abläufe",
     forecast: "Planung",
+    form: "Formulare",
     phone: "Konfiguration › Geteilte Telefone",
     prompt: "Konfiguration › Ansagen",
     queue: "Konfiguration › Warteschlangen",

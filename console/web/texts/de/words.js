@@ -63,6 +63,7 @@ export const words = {
   fault: "Störung",
   "fewest-contacts": "Wenigste Kontakte",
   flow: "Ablauf",
+  form: "Formular",
   full: "voll",
   hold: "Halten",
   hour: "Stunde",

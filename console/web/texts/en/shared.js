@@ -69,6 +69,7 @@ export const advice = {
     contact: "Contacts",
     flow: "Configuration › Flows",
     forecast: "Planning",
+    form: "Forms",
     phone: "Configuration › Shared phones",
     prompt: "Configuration › Prompts",
     queue: "Configuration › Queues",

@@ -49,6 +49,7 @@ export const words = {
   fault: "Fault",
   "fewest-contacts": "Fewest contacts",
   flow: "Flow",
+  form: "Form",
   full: "full",
   hold: "Hold",
   hour: "Hour",

@@ -63,6 +63,7 @@ export const words = {
   fault: "Отказ",
   "fewest-contacts": "Меньше обращений",
   flow: "Сценарий",
+  form: "Форма",
   full: "переполнен",
   hold: "Выдержка",
   hour: "Час",
