@@ -148,7 +148,7 @@ where
     let api = listen("[api] listen", config.api.listen)?;
     let outbound = outbound::Client::new(&config)?;
     let asker = Asker::new(&config, outbound.clone(), key.clone());
-    let sockets = Sockets::bind(&config, &threads, tls.clone(), asker)?;
+    let sockets = Sockets::bind(&config, &threads, tls.clone(), asker.clone())?;
     let settings = settings(&config, &key)?;
     let probe = Probe::start(&config, tls.clone())?;
     let web = web::Server::bind(&config)?;
@@ -171,6 +171,7 @@ where
         support,
         &settings,
         outbound,
+        asker,
     );
     serve_operators(Arc::clone(&gate), &tls, api, &failed);
     let (reports, reported) = mpsc::unbounded_channel();

@@ -198,6 +198,8 @@ pub enum Command {
     Planning { tenant: TenantId, command: Box<crate::planning::PlanningCommand> },
     /// Leads, their turns, and what agents decide about them.
     Campaign(Box<crate::campaigns::CampaignCommand>),
+    /// Answers to scripts, articles and reviews.
+    Form { tenant: TenantId, command: Box<crate::forms::FormCommand> },
 }
 
 impl Command {

@@ -239,7 +239,13 @@ impl Call {
                     }
                 }
                 (VisitState::Talking | VisitState::Goodbye, _) => return Ok(()),
-                (VisitState::Rating { .. } | VisitState::Gone | VisitState::Message { .. }, _) => {
+                (
+                    VisitState::Rating { .. }
+                    | VisitState::Survey(_)
+                    | VisitState::Gone
+                    | VisitState::Message { .. },
+                    _,
+                ) => {
                     break;
                 }
             }

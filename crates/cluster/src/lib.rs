@@ -21,6 +21,7 @@ pub mod drills;
 pub mod feed;
 pub mod figures;
 pub mod flow_test;
+pub mod forms;
 pub mod hearing;
 pub mod history;
 pub mod ids;

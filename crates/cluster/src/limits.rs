@@ -478,3 +478,10 @@ pub const ATTEMPTS_MAX: usize = 20_000;
 /// the rest is left for the audio to begin.
 /// At the limit: the call is abandoned.
 pub const AGENT_WITHIN_MS: u64 = 1_800;
+
+/// How long a review that waits for its score, or for the settling of a dispute, keeps its recording.
+/// At the limit: the recording expires as any other.
+pub const REVIEW_SCORED_WITHIN_MS: u64 = 90 * 86_400_000;
+/// How long a review that waits for its agent's answer keeps its recording.
+/// At the limit: the recording expires as any other.
+pub const REVIEW_ANSWERED_WITHIN_MS: u64 = 30 * 86_400_000;

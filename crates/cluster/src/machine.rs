@@ -50,6 +50,7 @@ use crate::{
     drills::{Drill, DrillSchedule, EncryptedTestCalls, StepReport, TestCalls},
     feed::{Draft, FeedHead},
     figures::{NumberInterval, OpenQuarter, refusals::RefusedCalls, teams::TeamInterval},
+    forms::{DrawnWeek, Library, ReviewTask},
     history::quality::LatestQuality,
     history::{
         EndedContact,
@@ -265,6 +266,9 @@ machine_tables! {
             /// The majority records each attempt, also one whose call goes on at a lone site.
             attempts: Attempt { alone: Local, erasure: Passing, index: Indexed, call: None },
             last_dial: LastDial { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            libraries: Library { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            review_tasks: ReviewTask { alone: Local, erasure: NoCaller, index: Plain, call: None },
+            drawn_weeks: DrawnWeek { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,
@@ -526,6 +530,7 @@ impl Machine {
         self.keep_records(events.get(event_count..).unwrap_or_default());
         self.follow_identities();
         self.follow_teams();
+        self.follow_forms();
         self.withhold_figures();
     }
 

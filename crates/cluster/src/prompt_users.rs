@@ -22,7 +22,8 @@ impl Machine {
     pub(crate) fn check_prompts_named(&self, changes: &[QueueCommand]) -> Result<(), Rejection> {
         let names_prompts = |change: &QueueCommand| match change {
             QueueCommand::ChangeSettings { tenant, spec } => {
-                matches!(spec.kind, Kind::Flow | Kind::Queue | Kind::Campaign).then_some(*tenant)
+                matches!(spec.kind, Kind::Flow | Kind::Queue | Kind::Campaign | Kind::Form)
+                    .then_some(*tenant)
             }
             _ => None,
         };

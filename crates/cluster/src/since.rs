@@ -10,11 +10,12 @@ use tandem_routing::{
     versions::{
         ACCESS_SINCE, ALONE_SINCE, CAMPAIGNS_SINCE, CLAIMS_SINCE, CONFERENCES_SINCE,
         CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE,
-        ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, HISTORY_SINCE, IDENTITIES_SINCE,
-        INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE, MESSAGES_SINCE, NUMBER_PLANS_SINCE,
-        OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE, PLANNING_SINCE, PROMPTS_SINCE, REACH_SINCE,
-        RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE, STORAGE_SINCE, STREAMS_SINCE,
-        SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
+        ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, FORMS_SINCE, HISTORY_SINCE,
+        IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE, MESSAGES_SINCE,
+        NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE, PLANNING_SINCE,
+        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE,
+        STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE, TRUNKS_SINCE,
+        UNNOTICED_STINT_SINCE,
     },
 };
 
@@ -32,6 +33,7 @@ use crate::{
     campaigns::{CampaignCommand, Decision, Switch},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     drills::{DrillCommand, Kind, Step},
+    forms::FormCommand,
     history::HistoryCommand,
     outgoing::{OutgoingCommand, registers::RegisterCommand, running::RunningCommand},
     planning::{PlanningCommand, imports::ImportCommand},
@@ -236,6 +238,12 @@ impl Command {
                     ..
                 }
                 | CampaignCommand::OptOut { .. } => CAMPAIGNS_SINCE,
+            },
+            Self::Form { command, .. } => match **command {
+                FormCommand::SavePage(_)
+                | FormCommand::PutArticles(_)
+                | FormCommand::ChangeReview(_)
+                | FormCommand::NoteDrawn { .. } => FORMS_SINCE,
             },
             Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {

@@ -40,6 +40,7 @@ pub struct Treatment {
     /// The flow for each key.
     pub exit_keys: BTreeMap<char, String>,
     pub rating: bool,
+    pub survey: Option<Name>,
     /// What the agent hears before they talk.
     pub briefing: Vec<String>,
 }
@@ -74,12 +75,14 @@ impl Treatment {
             every: every.map_or(queue::ANNOUNCE_EVERY_MS.millis(), Millis),
             exit_keys: pairs(get(&queue::EXIT_KEYS)),
             rating: get(&queue::RATING).is_some(),
+            survey: get(&queue::SURVEY).and_then(|name| name.as_text()?.parse().ok()),
             briefing: texts(get(&queue::BRIEFING)),
         };
         let asks = treatment.prompts().next().is_some()
             || treatment.repeats()
             || !treatment.exit_keys.is_empty()
             || treatment.rating
+            || treatment.survey.is_some()
             || get(&queue::RECORD_DECLINE_KEY).is_some();
         asks.then_some(treatment)
     }
@@ -144,7 +147,7 @@ impl State {
         !self.index.extras.treatments.is_empty()
     }
 
-    /// Every prompt that a tenant's flows, queues and campaigns name, and which one does.
+    /// Every prompt that a tenant's flows, queues, campaigns and surveys name, and which one does.
     pub fn prompts_named(&self, tenant: TenantId) -> impl Iterator<Item = (&str, Kind, &Name)> {
         let in_flows = self.flows_of(tenant).flat_map(|(name, flow)| {
             let prompts = flow.steps.iter().flat_map(|step| step.action.prompts());
@@ -155,7 +158,10 @@ impl State {
         let in_campaigns = self.campaigns_of(tenant).flat_map(|(name, rules)| {
             rules.prompts().map(move |prompt| (prompt.as_str(), Kind::Campaign, name))
         });
-        in_flows.chain(in_queues).chain(in_campaigns)
+        let in_forms = self.forms_of(tenant).flat_map(|(name, rules)| {
+            rules.form.prompts().map(move |prompt| (prompt.as_str(), Kind::Form, name))
+        });
+        in_flows.chain(in_queues).chain(in_campaigns).chain(in_forms)
     }
 
     /// The highest priority with which callers come out of a tenant's flows into one of these queues. `None` when there

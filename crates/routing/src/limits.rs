@@ -274,3 +274,9 @@ pub const CAMPAIGNS_PER_TENANT_MAX: usize = 500;
 /// Campaigns of all tenants.
 /// At the limit: refused.
 pub const CAMPAIGNS_MAX: usize = 2_000;
+/// Forms of one tenant.
+/// At the limit: refused.
+pub const FORMS_PER_TENANT_MAX: usize = 500;
+/// Forms of all tenants.
+/// At the limit: refused.
+pub const FORMS_MAX: usize = 2_000;

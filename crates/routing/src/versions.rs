@@ -5,7 +5,7 @@
 //! own version, so no `_SINCE` ever changes. `docs/changing-later.md` says how to add one.
 
 /// The machine version that this program writes and fully supports.
-pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 29 } else { 28 };
+pub const MACHINE_VERSION: u16 = if cfg!(feature = "next") { 30 } else { 29 };
 
 /// The highest machine version of each release, from 0.1.0 on.
 pub const RELEASED: [u16; 3] = [2, 6, 16];
@@ -174,3 +174,5 @@ pub const RETURNED_TEAMS_SINCE: u16 = 26;
 pub const PLANNING_SINCE: u16 = 27;
 /// Campaigns, with their leads and attempts. An agent's SIP phone can be asked to answer by itself.
 pub const CAMPAIGNS_SINCE: u16 = 28;
+/// Forms: scripts and their answers, articles, scorecards and their reviews, and surveys.
+pub const FORMS_SINCE: u16 = 29;

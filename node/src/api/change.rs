@@ -307,6 +307,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
         | Rule::FlowMustExist(..)
         | Rule::TeamMustExist(..)
         | Rule::CampaignMustExist(..)
+        | Rule::FormMustExist(..)
         | Rule::ListMustExist(..) => Code::NotFound,
         Rule::OutOfRange { .. }
         | Rule::BadRequirement(..)
@@ -316,6 +317,7 @@ fn code_of_rule(rule: &QueueRejection) -> Code {
             Code::ResourceExhausted
         }
         Rule::OfferMustBeCurrent(..)
+        | Rule::FormMustServe { .. }
         | Rule::AgentMustBeLoggedIn(..)
         | Rule::AgentMustBeLoggedOut(..)
         | Rule::QueueMustBeEmpty(..)

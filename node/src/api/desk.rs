@@ -337,6 +337,12 @@ impl Api {
             record_url: pattern.map(|pattern| filled(pattern, &contact)).unwrap_or_default(),
             outcomes: queue.map(|queue| desk_queue(view, queue).outcomes).unwrap_or_default(),
             typed: typed.collect(),
+            review: view
+                .machine
+                .review_tasks()
+                .get(&row.id)
+                .map(|task| task.review.to_string())
+                .unwrap_or_default(),
             contact: Some(contact),
             ..<_>::default()
         }

@@ -6,6 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use prost::Message;
 use tandem_proto::api::v1::AsOf;
 use tandem_routing::table::{Row, Table};
@@ -118,6 +119,16 @@ impl<K> Page<K> {
     pub(super) fn whole() -> Self {
         Self { from: None, size: None }
     }
+}
+
+/// The token of a page that goes on at a key of the history.
+pub(super) fn token_of_key(key: &[u8]) -> String {
+    URL_SAFE_NO_PAD.encode(key)
+}
+
+/// `None` for a key outside the list, which could be another tenant's.
+pub(super) fn key_of_token(token: &str, list: &std::ops::Range<Vec<u8>>) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(token).ok().filter(|key| list.contains(key))
 }
 
 fn no_page() -> Status {

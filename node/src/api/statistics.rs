@@ -50,6 +50,21 @@ impl Span {
     }
 }
 
+pub(super) fn agent_figures_are_hidden() -> Status {
+    Status::failed_precondition(
+        "this tenant has switched figures for single agents off (hide_agent_figures); ask for teams or queues",
+    )
+}
+
+impl Api {
+    async fn hides_agent_figures(&self, tenant: &str) -> Result<bool, Status> {
+        Ok(self
+            .look(tenant, 0, |view| Ok(view.machine.queue().hides_agent_figures(view.tenant)))
+            .await?
+            .1)
+    }
+}
+
 #[tonic::async_trait]
 impl Statistics for Api {
     async fn intervals(
@@ -62,6 +77,9 @@ impl Statistics for Api {
         let span = Span::asked(asked.from_utc_ms, asked.to_utc_ms, asked.last);
         let page = Page::asked(asked.page_size, &asked.page_token, |at| at.parse().ok())?;
         let (as_of, mut found) = if asked.agents || agent.is_some() {
+            if self.hides_agent_figures(&asked.tenant).await? {
+                return Err(agent_figures_are_hidden());
+            }
             self.survey(&asked.tenant, asked.consistency, of_agents(agent, span, page)).await?
         } else {
             self.survey(&asked.tenant, asked.consistency, intervals(queue, span, page)).await?
@@ -95,8 +113,15 @@ impl Statistics for Api {
         request: Request<api::SumsRequest>,
     ) -> Result<Response<api::RatingSumsReply>, Status> {
         let asked = request.into_inner();
+        let is_hidden = self.hides_agent_figures(&asked.tenant).await?;
+        if is_hidden && !asked.agent.is_empty() {
+            return Err(agent_figures_are_hidden());
+        }
         let sums = statistics::ratings(&asked);
-        let (as_of, found) = self.survey(&asked.tenant, asked.consistency, sums).await?;
+        let (as_of, mut found) = self.survey(&asked.tenant, asked.consistency, sums).await?;
+        if is_hidden {
+            found.agents.clear();
+        }
         Ok(Response::new(api::RatingSumsReply { as_of: Some(as_of), ..found }))
     }
 }

@@ -1,4 +1,4 @@
-//! The `ask` step of call flows: one HTTPS request to the administrator's program.
+//! The `ask` of a call flow's step or a script's page: one HTTPS request to the administrator's program.
 //!
 //! Requests and answers hold personal data and secret digits, so no part of either is logged.
 
@@ -61,9 +61,18 @@ pub struct Asker {
     hosts: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
 }
 
+/// One request to a program.
+pub(crate) struct Post<'a> {
+    pub(crate) url: &'a str,
+    pub(crate) host: &'a AllowedHost,
+    /// The same for each repetition.
+    pub(crate) key: &'a str,
+    pub(crate) body: Value,
+}
+
 /// Why a program gave no answer.
 #[derive(Debug, thiserror::Error)]
-enum NoAnswer {
+pub(crate) enum NoAnswer {
     #[error("it did not answer within the step's timeout_ms")]
     TimedOut,
     #[error(transparent)]
@@ -119,29 +128,37 @@ impl Asker {
 
     /// The program's answer; `None` if it gave none within the question's time.
     pub(super) async fn ask(&self, question: &Question, secrets: &Secrets) -> Option<Answer> {
-        let within = Duration::from_millis(question.timeout_ms.into());
-        let answer = tokio::time::timeout(within, self.post(question, secrets)).await;
-        let answer = answer.unwrap_or(Err(NoAnswer::TimedOut));
-        ASKS.add(&[if answer.is_ok() { "answered" } else { "failed" }], 1);
-        let Question { contact, flow, step, .. } = question;
-        answer
+        let Question { contact, flow, step, url, host, key, timeout_ms, .. } = question;
+        self.post_within(*timeout_ms, Post { url, host, key, body: body(question, secrets) }).await
             .inspect_err(|why| {
                 tracing::warn!(%contact, flow, step, %why, "a flow's program gave no answer: the caller takes the way otherwise");
             })
             .ok()
     }
 
-    async fn post(&self, question: &Question, secrets: &Secrets) -> Result<Answer, NoAnswer> {
-        let AllowedHost { tenant, host, token } = &question.host;
-        let mut request = Request::post(&question.url)
+    pub(crate) async fn post_within(
+        &self,
+        timeout_ms: u32,
+        post: Post<'_>,
+    ) -> Result<Answer, NoAnswer> {
+        let answer =
+            tokio::time::timeout(Duration::from_millis(timeout_ms.into()), self.post(post)).await;
+        let answer = answer.unwrap_or(Err(NoAnswer::TimedOut));
+        ASKS.add(&[if answer.is_ok() { "answered" } else { "failed" }], 1);
+        answer
+    }
+
+    async fn post(&self, Post { url, host, key, body }: Post<'_>) -> Result<Answer, NoAnswer> {
+        let AllowedHost { tenant, host, token } = host;
+        let mut request = Request::post(url)
             .header(header::CONTENT_TYPE, "application/json")
-            .header("Idempotency-Key", &question.key);
+            .header("Idempotency-Key", key);
         if let Some(sealed) = token {
             let token =
                 seal::open(&self.key, &SecretKind::HostToken.context(*tenant, host), sealed)?;
             request = request.header(header::AUTHORIZATION, [b"Bearer ", &token[..]].concat());
         }
-        let request = request.body(body(question, secrets).to_string().into());
+        let request = request.body(body.to_string().into());
         let request = request.map_err(Failure::unreachable)?;
         let _turn = self.turn(host).await.map_err(Failure::unreachable)?;
         self.send(request).await

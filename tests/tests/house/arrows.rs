@@ -10,14 +10,15 @@ use super::metadata;
 /// the second list.
 const ARROWS: &[(&str, &[&str], &[&str])] = &[
     ("tandem-flow", &[], &[]),
-    ("tandem-routing", &["tandem-flow"], &[]),
+    ("tandem-form", &[], &[]),
+    ("tandem-routing", &["tandem-flow", "tandem-form"], &[]),
     ("tandem-sip", &[], &[]),
     ("tandem-rtp", &[], &[]),
     ("tandem-line", &["tandem-rtp"], &[]),
     ("tandem-numbers", &["tandem-sip"], &[]),
     ("tandem-proto", &[], &[]),
     ("tandem-planning", &["tandem-routing"], &[]),
-    ("tandem-cluster", &["tandem-flow", "tandem-routing", "tandem-rtp"], &[]),
+    ("tandem-cluster", &["tandem-flow", "tandem-form", "tandem-routing", "tandem-rtp"], &[]),
     (
         "tandem-callcontrol",
         &[
@@ -36,6 +37,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-callcontrol",
             "tandem-cluster",
             "tandem-flow",
+            "tandem-form",
             "tandem-numbers",
             "tandem-routing",
             "tandem-rtp",
@@ -55,6 +57,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-cluster",
             "tandem-common",
             "tandem-flow",
+            "tandem-form",
             "tandem-numbers",
             "tandem-planning",
             "tandem-proto",
@@ -83,6 +86,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-documents",
             "tandem-drill",
             "tandem-flow",
+            "tandem-form",
             "tandem-media-relay",
             "tandem-numbers",
             "tandem-planning",

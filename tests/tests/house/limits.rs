@@ -17,9 +17,10 @@ This page is generated from doc comments that say what happens \"At the limit\":
 ";
 
 /// The page's sections, and the folder that each is made from.
-const SECTIONS: [(&str, &str); 10] = [
+const SECTIONS: [(&str, &str); 11] = [
     ("Queues and agents", "crates/routing/src"),
     ("Call flows", "crates/flow/src"),
+    ("Forms", "crates/form/src"),
     ("Cluster and configuration", "crates/cluster/src"),
     ("Calls and phones", "crates/callcontrol/src"),
     ("SIP messages", "crates/sip/src"),

@@ -8,7 +8,7 @@ use super::{
     AccessCommand, AccessRejection, AllowedHost, Author, Delivery, DeliveryReport, Grant,
     NewSecret, Proof, Provider, RoleRule, SealedHeader, Token, TokenDigest, User, UserKey,
     VersionAuthors, WebAddress, Webhook, WebhookHeader, WebhookSpec, WrongCodes,
-    bounds::{host_of, hosts_of_flow},
+    bounds::{host_of, hosts_in, hosts_of_flow},
 };
 use crate::{
     command::{Outcome, Rejection, Reply},
@@ -332,13 +332,24 @@ impl Machine {
         }
     }
 
-    /// The flows and webhooks of a tenant that send requests, each with its host.
+    /// The host of an address that a flow or a script asks, with the token that is sent there.
+    #[must_use]
+    pub fn allowed_host_of(&self, tenant: TenantId, url: &str) -> AllowedHost {
+        let key = (tenant, host_of(url).unwrap_or_default());
+        let token = self.allowed_hosts.get(&key).and_then(|row| row.token.clone());
+        AllowedHost { tenant, host: key.1, token }
+    }
+
+    /// The flows, scripts and webhooks of a tenant that send requests, each with its host.
     pub fn host_users(&self, tenant: TenantId) -> impl Iterator<Item = (String, String)> {
         let flows = self.queue.flows_of(tenant).flat_map(|(name, flow)| {
             hosts_of_flow(flow).map(move |host| (host, format!("flow {name}")))
         });
+        let scripts = self.queue.forms_of(tenant).flat_map(|(name, rules)| {
+            hosts_in(&rules.values).map(move |host| (host, format!("form {name}")))
+        });
         let webhooks = self.webhooks.iter().filter(move |row| row.tenant == tenant);
-        flows.chain(
+        flows.chain(scripts).chain(
             webhooks.filter_map(|row| Some((host_of(&row.url)?, format!("webhook {}", row.name)))),
         )
     }

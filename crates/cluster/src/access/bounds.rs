@@ -13,6 +13,7 @@ use tandem_routing::{
         AgentEntry, Entry, Kind, Value, Values,
         agent::ABROAD,
         flow::{ASK, STEP},
+        form::PAGE,
     },
     state::State,
     trunk::Host,
@@ -44,10 +45,10 @@ pub fn hosts_of_flow(flow: &Flow) -> impl Iterator<Item = String> {
     })
 }
 
-/// The same of a flow's settings.
-pub(crate) fn hosts_in(flow: &Values) -> impl Iterator<Item = String> {
-    let steps = flow.get(STEP.key).and_then(Value::as_list).into_iter().flatten();
-    steps.filter_map(|step| host_of(step.get(ASK.key)?.as_text()?))
+/// The hosts that the steps of a flow, or the pages of a script, ask by these settings.
+pub(crate) fn hosts_in(values: &Values) -> impl Iterator<Item = String> {
+    let parts = [STEP.key, PAGE.key].into_iter().filter_map(|key| values.get(key)?.as_list());
+    parts.flatten().filter_map(|part| host_of(part.get(ASK.key)?.as_text()?))
 }
 
 /// The bounds of one tenant at one moment.
@@ -128,7 +129,7 @@ impl Bounds {
                 }
                 Err(AccessRejection::AgentMustNotBeLent(name.clone()))
             }
-            Kind::Flow => hosts_in(after).try_for_each(|host| self.check_host(host)),
+            Kind::Flow | Kind::Form => hosts_in(after).try_for_each(|host| self.check_host(host)),
             Kind::Calendar | Kind::Queue | Kind::Phone | Kind::Team | Kind::Campaign => Ok(()),
         }
     }

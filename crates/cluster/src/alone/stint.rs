@@ -27,6 +27,7 @@ use crate::{
     },
     campaigns::{CampaignCommand, Decision},
     command::{Command, Envelope, LegEnd, LegFact, Rejection},
+    forms::FormCommand,
     history::HistoryCommand,
     ids::{ContactId, GroupId, LegId, NodeId, Ordinal, SiteId, TenantId},
     limits::TOKENS_ALONE_MS,
@@ -548,6 +549,12 @@ fn can_be_merged(command: &Command) -> bool {
             | CampaignCommand::Remove { .. }
             | CampaignCommand::Dial(_) => false,
         },
+        Command::Form { command, .. } => match **command {
+            FormCommand::SavePage(_) => true,
+            FormCommand::PutArticles(_)
+            | FormCommand::ChangeReview(_)
+            | FormCommand::NoteDrawn { .. } => false,
+        },
         // The site judges the rules for its own supervisors, and the merge drops its alerts.
         Command::Alert(command) => match **command {
             AlertCommand::Judge(_) => true,
@@ -657,6 +664,7 @@ fn can_queue_command_be_merged(command: &QueueCommand) -> bool {
         | QueueCommand::RemoveFlow { .. }
         | QueueCommand::RemoveTeam { .. }
         | QueueCommand::RemoveCampaign { .. }
+        | QueueCommand::RemoveForm { .. }
         | QueueCommand::SetWall { .. } => false,
     }
 }

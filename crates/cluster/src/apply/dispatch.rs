@@ -112,6 +112,7 @@ impl Machine {
             Command::SavedReport(command) => self.saved_report_command(command),
             Command::Planning { tenant, command } => self.planning_command(*tenant, command),
             Command::Campaign(command) => self.campaign_command(command, events),
+            Command::Form { tenant, command } => self.form_command(node, *tenant, command, events),
             Command::Reseal(all) => self.reseal(all),
             Command::Recording(command) => self.recording_command(node, command),
             Command::Supervise { contact, supervisor, ask } => {

@@ -56,6 +56,7 @@ impl Machine {
             self.forget_alerts_without_tenant();
             self.forget_saved_reports_without_tenant();
             self.forget_planning_without_tenant();
+            self.forget_libraries_without_tenant();
         }
     }
 

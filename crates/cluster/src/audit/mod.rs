@@ -4,6 +4,7 @@
 //! node. Records are rows of the history. They hold no caller's number and no secret.
 
 mod campaigns;
+mod forms;
 mod planning;
 mod subject;
 mod values;
@@ -269,7 +270,7 @@ impl Machine {
                 continue;
             };
             let after = self.values_of(&subject);
-            if let Subject::Settings(Kind::Flow, tenant, _) = subject {
+            if let Subject::Settings(Kind::Flow | Kind::Form, tenant, _) = subject {
                 for host in before.iter().chain(&after).flat_map(hosts_in) {
                     self.remember_host(tenant, host);
                 }

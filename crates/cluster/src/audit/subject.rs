@@ -354,6 +354,7 @@ impl Machine {
                 SavedReportCommand::NoteSending { .. } => return (TenantId::CLUSTER, Vec::new()),
             },
             Command::Campaign(command) => return super::campaigns::subjects(command),
+            Command::Form { tenant, command } => return (*tenant, super::forms::subjects(command)),
             Command::Planning { tenant, command } => {
                 return (*tenant, self.planning_subject(*tenant, command).into_iter().collect());
             }
@@ -480,6 +481,7 @@ impl Machine {
             Asked::RemoveFlow { flow, .. } => settings(Kind::Flow, flow),
             Asked::RemoveTeam { team, .. } => settings(Kind::Team, team),
             Asked::RemoveCampaign { campaign, .. } => settings(Kind::Campaign, campaign),
+            Asked::RemoveForm { form, .. } => settings(Kind::Form, form),
             Asked::RemoveSkill { tenant, skill, .. } => (*tenant, named("skill", skill, [])),
             Asked::ChangeList { tenant, change } => {
                 let count = |callers: usize| Value::Whole(callers as u64);

@@ -194,7 +194,9 @@ pub fn subject(command: &QueueCommand) -> Option<String> {
         QueueCommand::RemoveTrunk { trunk } => format!("trunk {trunk} removed"),
         QueueCommand::RemovePhone { phone, .. } => format!("phone {phone} removed"),
         QueueCommand::RemoveFlow { flow, .. } => format!("flow {flow} removed"),
- QueueCommand::RemoveTeam { team, .. } => format!("team {team} removed"), QueueCommand::RemoveCampaign { campaign, .. } => format!("campaign {campaign} removed"),
+        QueueCommand::RemoveTeam { team, .. } => format!("team {team} removed"),
+        QueueCommand::RemoveCampaign { campaign, .. } => format!("campaign {campaign} removed"),
+        QueueCommand::RemoveForm { form, .. } => format!("form {form} removed"),
         // Its steps are counted when they are taken.
         QueueCommand::ApplyPlan { .. } | QueueCommand::UndoPlan { .. } => return None,
         QueueCommand::SetSiteState { .. }
@@ -239,6 +241,7 @@ pub(crate) fn owner(command: &QueueCommand) -> TenantId {
         | QueueCommand::RemoveFlow { tenant, .. }
         | QueueCommand::RemoveTeam { tenant, .. }
         | QueueCommand::RemoveCampaign { tenant, .. }
+        | QueueCommand::RemoveForm { tenant, .. }
         | QueueCommand::ConfigureQueue { tenant, .. }
         | QueueCommand::ConfigureAgent { tenant, .. }
         | QueueCommand::ConfigureNumber { tenant, .. } => *tenant,

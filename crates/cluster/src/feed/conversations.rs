@@ -220,6 +220,6 @@ impl<'a> Noting<'a> {
 }
 
 /// A row as the running command found it.
-fn found<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
+pub(crate) fn found<'a, R: Row>(table: &'a Table<R>, key: &R::Key) -> Option<&'a R> {
     table.changed().find(|(id, _)| *id == key).map_or_else(|| table.get(key), |(_, row)| row)
 }

@@ -623,6 +623,7 @@ impl<'a> Noting<'a> {
             QueueCommand::RemovePhone { tenant, phone } => (*tenant, Thing::Phone, phone),
             QueueCommand::RemoveFlow { tenant, flow } => (*tenant, Thing::Flow, flow),
             QueueCommand::RemoveTeam { tenant, team } => (*tenant, Thing::Team, team),
+            QueueCommand::RemoveForm { tenant, form } => (*tenant, Thing::Form, form),
             QueueCommand::RemoveCampaign { tenant, campaign } => {
                 (*tenant, Thing::Campaign, campaign)
             }

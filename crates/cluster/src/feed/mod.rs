@@ -24,6 +24,7 @@ use tandem_routing::{
     time::{ClusterTime, UtcMillis},
 };
 
+pub(crate) use self::conversations::found;
 pub(crate) use self::derive::latest;
 pub use self::{
     conversations::{ConsultationStep, Consulted},

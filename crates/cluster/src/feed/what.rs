@@ -353,6 +353,23 @@ pub enum What {
         result: crate::campaigns::attempt::AttemptResult,
         contact: Option<ContactId>,
     },
+    /// A page of a script, or an answer to a survey, is saved. `answers` are all that count so far.
+    AnswersSaved {
+        contact: ContactId,
+        caller: CallerNumber,
+        agent: Option<Name>,
+        form: Name,
+        page: String,
+        is_finished: bool,
+        answers: tandem_form::answer::Answers,
+    },
+    /// It has no score, because those who read events need not be allowed to see scores.
+    ReviewChanged {
+        review: crate::forms::review::ReviewId,
+        form: Name,
+        agent: Name,
+        state: crate::forms::review::ReviewState,
+    },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.
@@ -419,6 +436,7 @@ pub enum Thing {
     Flow,
     Team,
     Campaign,
+    Form,
 }
 
 impl What {
@@ -427,7 +445,9 @@ impl What {
     pub fn contact(&self) -> Option<ContactId> {
         match self {
             Self::AttemptEnded { contact, .. } => *contact,
-            Self::ContactEntered { contact, .. }
+            Self::ReviewChanged { review, .. } => Some(review.contact),
+            Self::AnswersSaved { contact, .. }
+            | Self::ContactEntered { contact, .. }
             | Self::ContactOverflowed { contact, .. }
             | Self::ContactMoved { contact, .. }
             | Self::OfferMade { contact, .. }
@@ -491,6 +511,7 @@ impl From<Kind> for Thing {
             Kind::Flow => Self::Flow,
             Kind::Team => Self::Team,
             Kind::Campaign => Self::Campaign,
+            Kind::Form => Self::Form,
         }
     }
 }

@@ -90,6 +90,9 @@ impl Erasure {
                     || self.is_about(record.tenant, caller, row.head.time))
             {
                 (*caller, is_changed) = (CallerNumber::default(), true);
+                if let What::AnswersSaved { answers, .. } = &mut record.what {
+                    answers.clear();
+                }
             }
         }
         is_changed
@@ -107,6 +110,7 @@ impl What {
             | Self::CallerReturned { contact, caller, .. }
             | Self::ContactTransferred { contact, caller, .. }
             | Self::OutgoingBegun { contact, caller, .. }
+            | Self::AnswersSaved { contact, caller, .. }
             | Self::FlowEntered { contact, caller, .. } => Some((*contact, caller)),
             _ => None,
         }

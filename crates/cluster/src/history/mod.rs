@@ -66,9 +66,7 @@ impl Machine {
         match command {
             HistoryCommand::SetOutcome { outcome, ended } => self.set_outcome(outcome, *ended)?,
             HistoryCommand::GiveOutcome { outcome, ended, agent } => {
-                self.set_outcome(outcome, *ended)?;
-                let (contact, agent, code) = (outcome.contact, agent.clone(), outcome.code.clone());
-                self.tell_feed(outcome.tenant, What::OutcomeGiven { contact, agent, code });
+                self.give_outcome(outcome, *ended, agent.clone())?
             }
             HistoryCommand::TellErased { contacts } => {
                 if contacts.len() > ERASED_CONTACTS_TOLD_MAX {

@@ -13,6 +13,7 @@ use tandem_routing::{
 
 use crate::{
     command::Rejection,
+    feed::What,
     ids::{ContactId, GroupId, TenantId},
     limits::NOTE_CHARACTERS_MAX,
     machine::Machine,
@@ -61,6 +62,18 @@ impl Outcome {
 }
 
 impl Machine {
+    pub(crate) fn give_outcome(
+        &mut self,
+        outcome: &Outcome,
+        ended: Option<ClusterTime>,
+        agent: Option<Name>,
+    ) -> Result<(), Rejection> {
+        self.set_outcome(outcome, ended)?;
+        let (contact, code) = (outcome.contact, outcome.code.clone());
+        self.tell_feed(outcome.tenant, What::OutcomeGiven { contact, agent, code });
+        Ok(())
+    }
+
     pub(super) fn set_outcome(
         &mut self,
         outcome: &Outcome,

@@ -3,6 +3,8 @@
 //! Facts are only added, under the ordinal of their command. Every node folds them in that order, so a hold and an
 //! erasure that race are decided alike everywhere, although apply can read neither.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::contact_bytes,
@@ -14,7 +16,10 @@ use super::{
     About, DAY_MS, Scene, Stretch,
     sent::{News, Sent},
 };
-use crate::ids::{ContactId, GroupId, NodeId, Ordinal, TenantId};
+use crate::{
+    forms::review::ReviewTag,
+    ids::{ContactId, GroupId, NodeId, Ordinal, TenantId},
+};
 
 const FORMAT: u8 = 1;
 /// A hold that was asked for in time must be in the log before any node deletes the recording.
@@ -30,6 +35,11 @@ pub enum Fact {
     /// It has no effect under a hold.
     Erased(Stretch),
     Storage(News),
+    /// A review needs it until then. This replaces what the same review has said before.
+    Reviewed {
+        review: ReviewTag,
+        until: UtcMillis,
+    },
 }
 
 /// A recording that has ended.
@@ -56,6 +66,8 @@ pub struct Entry {
     /// `None` until its copies are confirmed.
     pub stored: Option<Stored>,
     pub is_held: bool,
+    /// Until when each of its reviews needs it.
+    pub reviewed: BTreeMap<ReviewTag, UtcMillis>,
     pub erased: Vec<Stretch>,
     /// `None` while no storage has anything of it.
     pub sent: Option<Sent>,
@@ -108,6 +120,7 @@ impl Entry {
             Fact::Storage(news) => self.add_news(news),
             Fact::Stored(stored) => self.stored = Some(stored),
             Fact::Held => self.is_held = true,
+            Fact::Reviewed { review, until } => _ = self.reviewed.insert(review, until),
             Fact::HoldLifted => self.is_held = false,
             Fact::Erased(stretch) if self.is_held || self.erased.contains(&stretch) => {}
             Fact::Erased(stretch) => self.erased.push(stretch),
@@ -117,6 +130,12 @@ impl Entry {
     #[must_use]
     pub fn is_erased(&self) -> bool {
         self.erased.contains(&Stretch::WHOLE)
+    }
+
+    /// The moment up to which a review keeps it from expiring.
+    #[must_use]
+    pub fn needed_until(&self) -> UtcMillis {
+        self.reviewed.values().copied().max().unwrap_or(UtcMillis(0))
     }
 
     /// True when it is past its time. Both the wall clock and the log's own must say so, so that a wrong clock deletes nothing.
@@ -133,6 +152,7 @@ impl Entry {
 
     fn is_expired_for(&self, ms: u64, now: ClusterTime, utc: UtcMillis) -> bool {
         !self.is_held
+            && self.needed_until().0 + ms <= utc.0
             && self.made.as_ref().is_some_and(|Made { about, length, .. }| {
                 about.expires(*length).0 + ms <= utc.0
                     && length.0 + about.keep_days * DAY_MS + ms <= now.since(about.began_in_log).0

@@ -130,6 +130,9 @@ impl Machine {
                 self.skip_greeting(&mut visit);
             }
             (VisitEvent::Key(key), VisitState::Rating { .. }) => self.rate(&mut visit, Some(*key)),
+            (VisitEvent::Key(key), VisitState::Survey(_)) => {
+                self.answer_survey(&mut visit, Some(*key))
+            }
             (VisitEvent::Recorded(audio), VisitState::Voicemail(_)) => {
                 self.record(&mut visit, audio, events)
             }
@@ -181,6 +184,7 @@ impl Machine {
             VisitState::Waiting(_) => self.wait_on(visit),
             VisitState::Voicemail(_) => self.finish_voicemail(visit, events),
             VisitState::Rating { .. } => self.rate(visit, None),
+            VisitState::Survey(_) => self.answer_survey(visit, None),
             VisitState::Goodbye => self.end_leg(visit.leg, EndCause::FlowOver),
             VisitState::Talking
             | VisitState::Calling { .. }
@@ -270,6 +274,7 @@ impl Machine {
                 self.end_leg(leg, EndCause::PeerHungUp);
                 self.mark(&mut visit, Mark::CallerHungUp);
             }
+            VisitState::Survey(_) => self.leave_survey(&mut visit),
             VisitState::Announcement | VisitState::Flow | VisitState::Rating { .. } => {
                 self.mark(&mut visit, Mark::CallerHungUp);
             }
@@ -301,7 +306,7 @@ impl Machine {
         match reason {
             // Only those who have called us are asked.
             EndReason::AgentHungUp if !contact.is_placed() && !self.is_internal(contact.id) => {
-                self.ask_for_rating(contact)
+                self.ask_for_opinion(contact)
             }
             EndReason::WaitedTooLong | EndReason::Overflowed => self.sent_away(contact.id, events),
             _ => false,

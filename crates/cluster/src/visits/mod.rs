@@ -16,6 +16,7 @@ mod merged;
 pub mod playing;
 mod rating;
 mod stored_message;
+mod survey;
 mod transfer;
 mod voicemail;
 mod waiting;
@@ -111,6 +112,7 @@ pub enum VisitState {
     Notice,
     /// A campaign has called them, and waits for the end of their greeting.
     Greeting(ToHear),
+    Survey(Box<survey::Survey>),
 }
 
 /// What a waiting caller has been told, and when the next announcement is due.

@@ -17,7 +17,7 @@ use tandem_routing::{
 
 use super::{HeardSoFar, Visit, VisitState};
 use crate::{
-    access::{AllowedHost, bounds::host_of},
+    access::AllowedHost,
     calls::{
         conversation::Stage,
         leg::{Leg, LegPhase},
@@ -93,7 +93,8 @@ impl Machine {
         let visit = self.visit_of(leg)?;
         let (walk, treatment) = (&visit.walk, self.treatment_of(visit.contact));
         let listens = match (&visit.state, walk.phase) {
-            (VisitState::Flow, Phase::Choosing) | (VisitState::Rating { .. }, _) => Listens::ToAll,
+            (VisitState::Flow, Phase::Choosing)
+            | (VisitState::Rating { .. } | VisitState::Survey(_), _) => Listens::ToAll,
             (VisitState::Flow, Phase::Typing) => Listens::ToDigits,
             (VisitState::Flow, Phase::TypingSecret) => {
                 Listens::ToSecret { step: walk.step.clone(), typed: walk.typed_count() }
@@ -183,11 +184,9 @@ impl Machine {
         }
         let step = self.queue.flow_named(visit.tenant, &walk.flow)?.step(&walk.step)?;
         let Action::Ask(ask) = &step.action else { return None };
-        let key = (visit.tenant, host_of(&ask.url).unwrap_or_default());
-        let token = self.allowed_hosts().get(&key).and_then(|row| row.token.clone());
         Some(Question {
             tenant: self.tenant_name(visit.tenant)?,
-            host: AllowedHost { tenant: key.0, host: key.1, token },
+            host: self.allowed_host_of(visit.tenant, &ask.url),
             ask: walk.asks,
             key: format!("{}-{}-{}", self.header().cluster, visit.contact, walk.asks + 1),
             url: ask.url.clone(),

@@ -27,6 +27,8 @@ pub(super) enum Origin {
     Direct(Channel),
     /// Out of a call flow.
     Later(Comes),
+    /// Tandem itself has made it. Nobody could try again, so a closed or full queue takes it too.
+    OwnTask,
 }
 
 impl State {
@@ -65,7 +67,7 @@ impl State {
         let channel = match origin {
             Origin::Direct(channel) => channel,
             Origin::Later(Comes::OnTheLine(_)) => Channel::Voice,
-            Origin::Later(Comes::AsMessage) => Channel::Task,
+            Origin::Later(Comes::AsMessage) | Origin::OwnTask => Channel::Task,
         };
         let calls_again = (channel == Channel::Voice)
             .then(|| self.callback_of(&enqueue.called, &enqueue.caller).map(|row| row.id))
@@ -76,7 +78,8 @@ impl State {
         }
         check::room("contacts", self.contacts.len(), CONTACTS_MAX)?;
         let is_message = origin == Origin::Later(Comes::AsMessage);
-        if !is_message {
+        let is_owed = is_message || origin == Origin::OwnTask;
+        if !is_owed {
             self.quota(
                 number.tenant,
                 "contacts",
@@ -91,15 +94,15 @@ impl State {
         contact.priority = priority;
         // Keyed by the number's queue, regardless of where overflow sends the caller now or sent them then.
         let place = (number.queue, contact.caller.clone());
-        if !is_message && let Some(reserved) = self.reservations.get(&place) {
+        if !is_owed && let Some(reserved) = self.reservations.get(&place) {
             contact.arrival = reserved.arrival;
         }
         let queue = match self.queues.get(&number.queue) {
-            Some(queue) if is_message => {
+            Some(queue) if is_owed => {
                 let queue = queue.clone();
                 contact.follow(&queue, self.counters.now);
                 self.follow_also(&mut contact, &queue);
-                if self.keeps_messages(&queue) {
+                if is_message && self.keeps_messages(&queue) {
                     contact.state = ContactState::Message;
                 }
                 queue
@@ -107,7 +110,7 @@ impl State {
             _ => self.queue_for(&mut contact, &enqueue.called)?,
         };
         self.check_class(&contact)?;
-        if !is_message {
+        if !is_owed {
             self.remove_reservation(&place);
         }
         contact.preferred = self.preferred(&contact, number, &queue);

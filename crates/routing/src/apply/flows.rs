@@ -10,7 +10,7 @@ use crate::{
     command::{Enqueue, Event, Rejection, Reply, check},
     entity::{Agent, Channel, Number, Queue, SiteState},
     forecast::Arrived,
-    ids::{AgentId, ContactId, GroupId, TenantId},
+    ids::{AgentId, ContactId, GroupId, QueueId, SiteId, TenantId},
     limits::FLOWS_MAX,
     name::{CallerNumber, Name},
     requirement::{BoundRequirement, NamedRequirement},
@@ -45,6 +45,14 @@ pub enum Comes {
     OnTheLine(CallerLeg),
     /// A voicemail. Its caller has been told that it was taken, so a closed or full queue takes it too.
     AsMessage,
+}
+
+impl Number {
+    /// One that is not in the configuration, and asks nothing but what its queue does.
+    fn for_anybody(tenant: TenantId, number: Name, queue: QueueId) -> Self {
+        let requirement = BoundRequirement::anybody().into();
+        Self { tenant, number, queue, requirement, priority: 0, prefers: None, lists: [].into() }
+    }
 }
 
 impl State {
@@ -107,6 +115,32 @@ impl State {
         reply.inspect_err(|why| self.count_refused_by(number.queue, why))
     }
 
+    /// Queues a task that Tandem itself has for the agents of a queue. It counts as called under the queue's name.
+    ///
+    /// # Errors
+    /// As for [`Command::Enqueue`](crate::command::Command::Enqueue).
+    pub fn add_task(
+        &mut self,
+        id: ContactId,
+        (tenant, queue): (TenantId, &Name),
+        site: SiteId,
+        events: &mut Vec<Event>,
+    ) -> Result<(), Rejection> {
+        let number =
+            Number::for_anybody(tenant, queue.clone(), self.queue_to_use(tenant, queue)?.id);
+        let ingress =
+            self.sites.get(&site).expect("the caller has looked the site up").name.clone();
+        let call = Enqueue {
+            called: queue.clone(),
+            caller: CallerNumber::default(),
+            ingress,
+            waited: Millis(0),
+        };
+        let reply = self.put_in_line(id, &call, (&number, site), Origin::OwnTask, events);
+        self.run_work(events);
+        reply.map(drop)
+    }
+
     /// Queues a contact like one that has come before, for a forecast.
     pub(crate) fn arrive_like(
         &mut self,
@@ -135,15 +169,7 @@ impl State {
         let named = arrival.queue.and_then(|name| self.queue_named(tenant, &name.parse().ok()?));
         match (number, named.map(|row| row.id)) {
             (Some(number), queue) => Ok(Number { queue: queue.unwrap_or(number.queue), ..number }),
-            (None, Some(queue)) => Ok(Number {
-                tenant,
-                number: called.clone(),
-                queue,
-                requirement: BoundRequirement::anybody().into(),
-                priority: 0,
-                prefers: None,
-                lists: [].into(),
-            }),
+            (None, Some(queue)) => Ok(Number::for_anybody(tenant, called.clone(), queue)),
             (None, None) => Err(Rejection::NumberMustExist(called.clone())),
         }
     }
@@ -237,11 +263,12 @@ impl State {
             return Err(Rejection::MustNotBeNamed { named: (Kind::Flow, name.clone()), user });
         }
         self.check_no_campaign_names(tenant, Kind::Flow, name)?;
+        self.check_no_form_names(tenant, Kind::Flow, name)?;
         self.drop_extras(Kind::Flow, tenant, name.clone());
         Ok(Reply::Done)
     }
 
-    /// Refuses the removal of a queue or calendar that a flow or a campaign names.
+    /// Refuses the removal of a queue or calendar that a flow, a campaign or a form names.
     pub(super) fn check_nothing_names(
         &self,
         tenant: TenantId,
@@ -249,6 +276,7 @@ impl State {
         name: &Name,
     ) -> Result<(), Rejection> {
         self.check_no_campaign_names(tenant, kind, name)?;
+        self.check_no_form_names(tenant, kind, name)?;
         let names = |action: &Action| match action {
             Action::Hours(calendar) => kind == Kind::Calendar && calendar == name.as_str(),
             other => kind == Kind::Queue && other.queue() == Some(name.as_str()),

@@ -72,6 +72,9 @@ impl State {
             Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Campaign => {
                 differs_in("campaign", &index.extras.campaigns, *tenant, &spec.name)
             }
+            Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Form => {
+                differs_in("form", &index.extras.forms, *tenant, &spec.name)
+            }
             Command::ChangeSettings { tenant, spec } if spec.kind == Kind::Team => {
                 differs_in("team", &index.extras.teams, *tenant, &spec.name)
             }

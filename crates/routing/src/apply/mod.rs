@@ -12,6 +12,7 @@ mod campaigns;
 mod config;
 mod contacts;
 mod flows;
+pub(crate) mod forms;
 mod letter_case;
 mod losses;
 mod messages;
@@ -172,6 +173,7 @@ impl State {
             Command::RemoveFlow { tenant, flow } => self.remove_flow(*tenant, flow),
             Command::RemoveTeam { tenant, team } => self.remove_team(*tenant, team),
             Command::RemoveCampaign { tenant, campaign } => self.remove_campaign(*tenant, campaign),
+            Command::RemoveForm { tenant, form } => self.remove_form(*tenant, form),
         }
     }
 }

@@ -175,9 +175,16 @@ impl State {
                 self.put_phone(tenant, name, site)
             }
             Kind::Flow => self.admit_flow(tenant, name, after),
-            Kind::Campaign => self.admit_campaign(tenant, name, after),
+            Kind::Campaign => {
+                self.admit_campaign(tenant, name, after)?;
+                self.admit_forms_named(tenant, after)
+            }
+            Kind::Form => self.admit_form(tenant, name, after),
             Kind::Team => self.admit_team(tenant, name, text(team::PARENT.key)),
-            Kind::Queue | Kind::Number => self.admit_flows_named(tenant, after),
+            Kind::Queue | Kind::Number => {
+                self.admit_flows_named(tenant, after)?;
+                self.admit_forms_named(tenant, after)
+            }
             Kind::Tenant | Kind::Site | Kind::Calendar => Ok(()),
         }
     }
@@ -246,7 +253,9 @@ fn commands(
     let before = before.unwrap_or(&nothing);
     Some(match kind {
         Kind::Calendar => return None,
-        Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team | Kind::Campaign => Vec::new(),
+        Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team | Kind::Campaign | Kind::Form => {
+            Vec::new()
+        }
         Kind::Tenant => {
             let TenantEntry { name, quotas, .. } = Entry::of_values(after)?;
             vec![Command::PutTenant { name, quotas }]

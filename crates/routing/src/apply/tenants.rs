@@ -52,6 +52,7 @@ impl State {
             ("phones", u32::try_from(self.phones_of(id).count()).unwrap_or(u32::MAX)),
             ("flows", u32::try_from(self.flows_of(id).count()).unwrap_or(u32::MAX)),
             ("teams", u32::try_from(self.teams_of(id).count()).unwrap_or(u32::MAX)),
+            ("forms", u32::try_from(self.forms_of(id).count()).unwrap_or(u32::MAX)),
         ];
         if let Some((what, count)) = owns.into_iter().find(|(_, count)| *count > 0) {
             return Err(Rejection::TenantMustOwnNothing(name.clone(), count, what.to_owned()));

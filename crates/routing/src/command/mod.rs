@@ -248,6 +248,8 @@ pub enum Command {
     RemoveTeam { tenant: TenantId, team: Name },
     /// Removes the settings of a campaign.
     RemoveCampaign { tenant: TenantId, campaign: Name },
+    /// Removes a form that nothing names. [`Command::ChangeSettings`] creates one.
+    RemoveForm { tenant: TenantId, form: Name },
 }
 
 impl Command {
@@ -301,6 +303,7 @@ impl Command {
             Self::SetWall { .. } => WALL_CLOCK_SINCE,
             Self::RemoveTeam { .. } => TEAMS_SINCE,
             Self::RemoveCampaign { .. } => crate::versions::CAMPAIGNS_SINCE,
+            Self::RemoveForm { .. } => crate::versions::FORMS_SINCE,
         }
     }
 }

@@ -212,6 +212,10 @@ pub enum Rejection {
     TeamMustNotBePartOfItself(Name),
     #[error("there is no campaign {0}; `tandem campaign list` shows the campaigns")]
     CampaignMustExist(Name),
+    #[error("there is no form {0}; `tandem form list` shows the forms")]
+    FormMustExist(Name),
+    #[error("form {form} is no {purpose}; name another, or give it purpose = \"{purpose}\"")]
+    FormMustServe { form: Name, purpose: String },
 }
 
 impl Rejection {

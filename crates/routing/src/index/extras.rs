@@ -8,12 +8,14 @@ use std::{
 use tandem_flow::graph::Flow;
 
 use crate::{
+    apply::forms::NAMING,
     apply::teams::supervised_teams,
     flows::Treatment,
     ids::TenantId,
     name::Name,
     settings::{
-        Extras, Kind, Setting, agent, campaign::CampaignRules, flow::flow_of, number, queue, team,
+        Extras, Kind, Setting, agent, campaign::CampaignRules, flow::flow_of, form::FormRules,
+        number, queue, team,
     },
     trunk::Trunk,
 };
@@ -35,6 +37,9 @@ pub(crate) struct ExtrasIndex {
     /// The agents whose minutes of outside calls are limited.
     pub(crate) agents_with_minutes: BTreeSet<(TenantId, Name)>,
     pub(crate) campaigns: BTreeMap<(TenantId, Name), Arc<CampaignRules>>,
+    pub(crate) forms: BTreeMap<(TenantId, Name), Arc<FormRules>>,
+    /// The tenant and the name of a form, and a queue or a campaign that names it.
+    pub(crate) form_users: BTreeSet<(TenantId, Name, Kind, Name)>,
     /// Each team, with its parent.
     pub(crate) teams: BTreeMap<(TenantId, Name), Option<Name>>,
     /// The tenant and the name of a team, and an agent or a team that is part of it, or an agent who supervises it.
@@ -56,6 +61,7 @@ impl ExtrasIndex {
                 self.flows.insert(key, flow.into());
             }
             Kind::Team => _ = self.teams.insert(key, row.team()),
+            Kind::Form => _ = self.forms.insert(key, FormRules::of(Arc::clone(&row.values)).into()),
             Kind::Campaign => self
                 .campaigns
                 .extend(CampaignRules::of(&row.values).map(|rules| (key, rules.into()))),
@@ -78,6 +84,7 @@ impl ExtrasIndex {
             self.agent_by_number.insert(number, row.name.clone());
         }
         self.team_parts.extend(team_parts(row));
+        self.form_users.extend(forms_named(row));
     }
 
     pub(crate) fn remove(&mut self, row: &Extras) {
@@ -97,6 +104,7 @@ impl ExtrasIndex {
                 }
             }
             Kind::Team => _ = self.teams.remove(&key),
+            Kind::Form => _ = self.forms.remove(&key),
             Kind::Campaign => _ = self.campaigns.remove(&key),
             Kind::Agent => _ = self.agents_with_minutes.remove(&key),
             Kind::Queue => {
@@ -110,6 +118,9 @@ impl ExtrasIndex {
         }
         for part in team_parts(row) {
             self.team_parts.remove(&part);
+        }
+        for user in forms_named(row) {
+            self.form_users.remove(&user);
         }
     }
 }
@@ -129,6 +140,12 @@ impl Extras {
 fn team_parts(row: &Extras) -> impl Iterator<Item = (TenantId, Name, Kind, Name)> {
     let teams = row.team().into_iter().chain(supervised_teams(&row.values));
     teams.map(|team| (row.owner, team, row.kind, row.name.clone()))
+}
+
+fn forms_named(row: &Extras) -> impl Iterator<Item = (TenantId, Name, Kind, Name)> {
+    let forms =
+        NAMING.into_iter().filter_map(|(key, _)| row.values.get(key)?.as_text()?.parse().ok());
+    forms.map(|form| (row.owner, form, row.kind, row.name.clone()))
 }
 
 /// The tenant of a number, what this setting of it names, and the number.

@@ -80,6 +80,9 @@ settings! { CAMPAIGN:
     OPT_OUT_KEY = Setting::new("opt_out_key", OneOf(PHONE_KEYS)).default_word("9").option_as("opt-out-key", "KEY").since(SINCE);
     /// For `agentless`: the flow that an answered call runs.
     FLOW = Setting::new("flow", Named(Some(Kind::Flow))).option("flow").since(SINCE);
+    /// The form that the desk opens with each call.
+    SCRIPT = Setting::new("script", Named(Some(Kind::Form))).unset_means("the queue's").option("script")
+        .since(crate::versions::FORMS_SINCE);
     /// So many of the queue's free agents are kept for incoming calls.
     KEEP_FREE = Setting::new("keep_free", Whole(0, 200)).default(0).option("keep-free").since(SINCE);
     /// For `preview`: how long an agent has to call or skip a lead.

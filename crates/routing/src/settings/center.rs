@@ -72,6 +72,9 @@ settings! { TENANT:
         .option("compact-recordings").since(STORAGE_SINCE);
     /// Tells agents, by a beep and at their desk, when a supervisor listens.
     TELL_AGENTS = Setting::new("tell_agents", Shape::Flag).option("tell-agents").since(RECORDING_SINCE);
+    /// Shows scores, ratings and the figures of work only for teams and queues. Agents still see their own.
+    HIDE_AGENT_FIGURES = Setting::new("hide_agent_figures", Shape::Flag).option("hide-agent-figures")
+        .since(crate::versions::FORMS_SINCE);
     /// The countries whose numbers are national, as `+44`. Agents may call those, except premium numbers. Without a
     /// country, every number is foreign.
     COUNTRIES = Setting::new("countries", PREFIXES).option("country").since(OUTGOING_SINCE);

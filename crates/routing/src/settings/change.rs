@@ -84,6 +84,16 @@ impl SettingsSpec {
         let changes = assign(E::KIND.settings().iter().filter(differs), after.extras().clone());
         Self { kind: E::KIND, name: after.name().clone(), changes, if_missing: IfMissing::Refuse }
     }
+
+    /// The change that gives a thing exactly these extras, whatever it has.
+    #[must_use]
+    pub fn all_extras<E: Entry>(after: &E) -> Self {
+        let changes = assign(
+            E::KIND.settings().iter().filter(|setting| setting.is_extra()),
+            after.extras().clone(),
+        );
+        Self { kind: E::KIND, name: after.name().clone(), changes, if_missing: IfMissing::Refuse }
+    }
 }
 
 fn assign<'a>(settings: impl Iterator<Item = &'a Setting>, mut values: Values) -> Vec<Change> {

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
-    QueueEntry, Setting, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, Value, Values,
+    AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, FormEntry, Kind, NumberEntry,
+    PhoneEntry, QueueEntry, Setting, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, Value, Values,
 };
 use crate::{
     command::{
@@ -78,6 +78,10 @@ impl State {
                     row.map(|_| CampaignEntry::of(self, tenant, name).values()),
                     Rejection::CampaignMustExist,
                 )
+            }
+            Kind::Form => {
+                let row = self.form_named(tenant, name);
+                (row.map(|_| FormEntry::of(self, tenant, name).values()), Rejection::FormMustExist)
             }
             Kind::Team => {
                 let entry = self.has_team(tenant, name).then(|| TeamEntry::of(self, tenant, name));
@@ -265,6 +269,14 @@ impl CampaignEntry {
     #[must_use]
     pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
         Self { name: name.clone(), extras: state.extras_of(Kind::Campaign, tenant, name) }
+    }
+}
+
+impl FormEntry {
+    /// What the state has under this name.
+    #[must_use]
+    pub fn of(state: &State, tenant: TenantId, name: &Name) -> Self {
+        Self { name: name.clone(), extras: state.extras_of(Kind::Form, tenant, name) }
     }
 }
 

@@ -5,6 +5,9 @@ use std::str::FromStr;
 use super::{Fault, Kind, Syntax, Value, Values};
 use crate::{name::Name, requirement::NamedRequirement, time::Millis, versions::EXTRAS_SINCE};
 
+/// Characters of a wrong text that its message repeats.
+const QUOTED_MAX: usize = 1_000;
+
 /// The definition of one setting.
 #[derive(Debug, Clone, Copy)]
 pub struct Setting {
@@ -235,8 +238,10 @@ impl Shape {
     /// # Errors
     /// The first thing that is wrong with it.
     pub fn check(&self, value: &Value) -> Result<(), Fault> {
-        let wrong_text =
-            |text: &str| Fault::WrongText { wanted: self.wanted(), given: text.into() };
+        let wrong_text = |text: &str| Fault::WrongText {
+            wanted: self.wanted(),
+            given: text.chars().take(QUOTED_MAX).collect(),
+        };
         match (self, value) {
             (Self::Flag, Value::Flag(_)) | (Self::Hours, Value::Text(_)) => Ok(()),
             (&(Self::Whole(min, max) | Self::Millis(min, max)), &Value::Whole(given)) => {

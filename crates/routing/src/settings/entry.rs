@@ -6,7 +6,7 @@ use super::{
     Kind, Value, Values, agent, campaign, center,
     definition::check_record,
     field::{Field, record, unnamed},
-    flow, number, phone, queue, team, trunk,
+    flow, form, number, phone, queue, team, trunk,
 };
 use crate::{
     command::{AgentRules, AgentSpec, NumberRules, NumberSpec, QueueSpec},
@@ -121,6 +121,12 @@ pub struct CampaignEntry {
     pub extras: Values,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FormEntry {
+    pub name: Name,
+    pub extras: Values,
+}
+
 impl TeamEntry {
     #[must_use]
     pub fn parent(&self) -> Option<Name> {
@@ -187,6 +193,11 @@ pub fn normal(kind: Kind, values: &Values) -> Result<Values, String> {
         Kind::Campaign => {
             let values = CampaignEntry::checked(values)?.values();
             campaign::check(&values)?;
+            values
+        }
+        Kind::Form => {
+            let values = FormEntry::checked(values)?.values();
+            form::check(&values)?;
             values
         }
         Kind::Flow => {
@@ -256,6 +267,11 @@ entry!(FlowEntry, Flow, name, Self { name: unnamed(), extras: Values::new() }, {
 entry!(CampaignEntry, Campaign, name, Self { name: unnamed(), extras: Values::new() }, {
     campaign::NAME => name;
 });
+
+entry!(FormEntry, Form, name, Self { name: unnamed(), extras: Values::new() }, {
+    form::NAME => name;
+});
+
 entry!(TeamEntry, Team, name, Self { name: unnamed(), extras: Values::new() }, {
     team::NAME => name;
 });

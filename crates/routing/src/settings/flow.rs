@@ -177,11 +177,11 @@ pub(crate) fn pairs<K: std::str::FromStr + Ord>(table: Option<&Value>) -> BTreeM
     pairs.filter_map(|(key, text)| Some((key.parse().ok()?, text.as_text()?.to_owned()))).collect()
 }
 
-fn text(record: &Value, setting: &Setting) -> Option<String> {
+pub(super) fn text(record: &Value, setting: &Setting) -> Option<String> {
     record.get(setting.key)?.as_text().map(str::to_owned)
 }
 
-fn whole<T: TryFrom<u64>>(record: &Value, setting: &Setting) -> Option<T> {
+pub(super) fn whole<T: TryFrom<u64>>(record: &Value, setting: &Setting) -> Option<T> {
     record.get(setting.key)?.as_whole()?.try_into().ok()
 }
 

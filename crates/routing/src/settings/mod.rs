@@ -1,4 +1,4 @@
-//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams and campaigns, defined once.
+//! Every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams, campaigns and forms, defined once.
 //!
 //! A definition is a constant in [`queue`], [`agent`], [`number`], [`trunk`], [`phone`] or [`center`]. The keys of files, the API, the
 //! options of the command line, the columns of spreadsheets, `docs/settings.md`, range checks and differences follow
@@ -21,6 +21,7 @@ pub mod agent;
 pub mod campaign;
 pub mod center;
 pub mod flow;
+pub mod form;
 pub mod number;
 pub mod phone;
 pub mod queue;
@@ -54,8 +55,8 @@ pub use self::{
     definition::{Need, Opt, Options, Order, Preset, Setting, Shape, unmet_choice},
     emergency::{EmergencyRoute, Regions},
     entry::{
-        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, NumberEntry, PhoneEntry,
-        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, FormEntry, NumberEntry,
+        PhoneEntry, QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, normal,
     },
     fault::Fault,
     origins::{KeyKind, Widget},
@@ -68,7 +69,9 @@ pub use self::{
 use crate::{
     ids::TenantId,
     name::Name,
-    versions::{CAMPAIGNS_SINCE, EXTRAS_SINCE, FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE},
+    versions::{
+        CAMPAIGNS_SINCE, EXTRAS_SINCE, FLOWS_SINCE, FORMS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE,
+    },
 };
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
@@ -85,10 +88,11 @@ pub enum Kind {
     Flow,
     Team,
     Campaign,
+    Form,
 }
 
 impl Kind {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Tenant,
         Self::Site,
         Self::Calendar,
@@ -100,6 +104,7 @@ impl Kind {
         Self::Flow,
         Self::Team,
         Self::Campaign,
+        Self::Form,
     ];
 
     /// The machine version that can change its settings one by one.
@@ -117,6 +122,7 @@ impl Kind {
             Self::Flow => FLOWS_SINCE,
             Self::Team => TEAMS_SINCE,
             Self::Campaign => CAMPAIGNS_SINCE,
+            Self::Form => FORMS_SINCE,
         }
     }
 
@@ -135,6 +141,7 @@ impl Kind {
             Self::Flow => "flow",
             Self::Team => "team",
             Self::Campaign => "campaign",
+            Self::Form => "form",
         }
     }
 
@@ -153,6 +160,7 @@ impl Kind {
             Self::Flow => flow::FLOW,
             Self::Team => team::TEAM,
             Self::Campaign => campaign::CAMPAIGN,
+            Self::Form => form::FORM,
         }
     }
 
@@ -174,7 +182,8 @@ impl Kind {
             | Self::Phone
             | Self::Flow
             | Self::Team
-            | Self::Campaign => tenant,
+            | Self::Campaign
+            | Self::Form => tenant,
         }
     }
 }

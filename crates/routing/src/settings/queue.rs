@@ -19,9 +19,9 @@ use crate::{
     rules::Load,
     strategy::Strategy,
     versions::{
-        BRIEFING_SINCE, EXTRAS_SINCE, FLOWS_SINCE, HISTORY_SINCE, LINES_SINCE, MESSAGES_SINCE,
-        NUMBER_PLANS_SINCE, OUTGOING_SINCE, PLANNING_SINCE, RECORDING_RULES_SINCE, RECORDING_SINCE,
-        RISING_PLACE_SINCE, TELEPHONY_SINCE,
+        BRIEFING_SINCE, EXTRAS_SINCE, FLOWS_SINCE, FORMS_SINCE, HISTORY_SINCE, LINES_SINCE,
+        MESSAGES_SINCE, NUMBER_PLANS_SINCE, OUTGOING_SINCE, PLANNING_SINCE, RECORDING_RULES_SINCE,
+        RECORDING_SINCE, RISING_PLACE_SINCE, TELEPHONY_SINCE,
     },
 };
 
@@ -161,6 +161,10 @@ settings! { QUEUE:
         .option_as("exit-key", "KEY=FLOW").since(FLOWS_SINCE);
     /// Asks callers to rate the call after the agent has hung up.
     RATING = Setting::new("rating", Flag).option("rating").since(FLOWS_SINCE);
+    /// The form that the desk opens with each contact.
+    SCRIPT = Setting::new("script", Name(Some(Kind::Form))).option("script").since(FORMS_SINCE);
+    /// The form whose questions callers answer by their keys, after the agent has hung up and after the rating.
+    SURVEY = Setting::new("survey", Name(Some(Kind::Form))).option("survey").since(FORMS_SINCE);
     /// The codes from which agents choose the outcome of a contact, as `sold`. Without any, every code is taken.
     OUTCOMES = Setting::new("outcomes", List(&Name(None), Order::Unique, 100))
         .option("outcome").since(HISTORY_SINCE);

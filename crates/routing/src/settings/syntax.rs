@@ -1,12 +1,15 @@
 //! Texts that have a syntax of their own.
 
 use tandem_flow::speech::Language;
+use tandem_form::{answer::has_control_character, limits::PAGE_TEXT_LEN_MAX};
 
 use crate::{
     limits::{DIGITS_MAX, URL_LEN_MAX},
     name::Name,
     trunk::{Fingerprint, Host, Network},
 };
+
+const _: () = assert!(PAGE_TEXT_LEN_MAX == 8_000, "`Syntax::wanted` names it");
 
 /// How a text must be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,6 +37,8 @@ pub enum Syntax {
     Origin,
     /// A public key, in base 64.
     Key,
+    /// Plain text that may have several lines.
+    Lines,
 }
 
 impl Syntax {
@@ -53,6 +58,7 @@ impl Syntax {
             Self::Fingerprint => "fingerprint",
             Self::Origin => "origin",
             Self::Key => "key",
+            Self::Lines => "lines of text",
         }
     }
 
@@ -69,6 +75,7 @@ impl Syntax {
             Self::Network => "an address or a network, as \"192.0.2.0/24\"",
             Self::Prompt => "a prompt's name, as \"welcome\"",
             Self::Language => Language::WANTED,
+            Self::Lines => "a text of at most 8,000 characters, without control characters",
             Self::Origin => "an HTTPS address without a path, as \"https://www.example.net\"",
             Self::Key => {
                 "a public key for Ed25519, P-256 or RSA with 2048, 3072 or 4096 bits, as `openssl pkey -pubout` prints it between its two marks, in one line"
@@ -101,6 +108,9 @@ impl Syntax {
                 .is_some_and(|host| !host.contains('[') && Host::parse(host).is_some()),
             Self::Fingerprint => Fingerprint::parse(text).is_some(),
             Self::Key => super::KeyKind::of(text).is_some(),
+            Self::Lines => {
+                text.chars().count() <= PAGE_TEXT_LEN_MAX && !has_control_character(text)
+            }
             Self::Prompt => text.parse::<Name>().is_ok(),
             Self::Language => text.parse::<Language>().is_ok(),
             Self::Region => text.len() == 2 && text.bytes().all(|byte| byte.is_ascii_uppercase()),

@@ -211,6 +211,11 @@ pub enum TableTag {
     LastDial = 138,
     /// Rows of the history, never of the state.
     CampaignHistory = 139,
+    /// Rows of the history, never of the state.
+    FormHistory = 140,
+    Library = 141,
+    ReviewTask = 142,
+    DrawnWeek = 143,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -56,7 +56,7 @@ fn is_shown(shape: Shape) -> bool {
     match shape {
         Shape::Name(_) | Shape::OneOf(_) | Shape::Requirement | Shape::Hours => true,
         Shape::Written(syntax) => match syntax {
-            Syntax::Url | Syntax::Number => false,
+            Syntax::Url | Syntax::Number | Syntax::Lines => false,
             Syntax::Digits
             | Syntax::Prefix
             | Syntax::Host

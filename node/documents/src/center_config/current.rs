@@ -7,8 +7,8 @@ use tandem_routing::{
     limits::TEAM_DEPTH_MAX,
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
-        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, FormEntry, Kind, NumberEntry,
+        PhoneEntry, QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry,
     },
     state::State,
 };
@@ -27,6 +27,7 @@ pub(super) struct Whole {
     pub(super) flows: BTreeMap<Name, FlowEntry>,
     pub(super) teams: BTreeMap<Name, TeamEntry>,
     pub(super) campaigns: BTreeMap<Name, CampaignEntry>,
+    pub(super) forms: BTreeMap<Name, FormEntry>,
 }
 
 fn by_name<E: Entry>(entries: impl Iterator<Item = E>) -> BTreeMap<Name, E> {
@@ -56,6 +57,9 @@ impl Whole {
             ),
             campaigns: by_name(
                 state.campaigns_of(tenant).map(|(name, _)| CampaignEntry::of(state, tenant, name)),
+            ),
+            forms: by_name(
+                state.forms_of(tenant).map(|(name, _)| FormEntry::of(state, tenant, name)),
             ),
             flows: by_name(
                 state.flows_of(tenant).map(|(name, _)| FlowEntry::of(state, tenant, name)),
@@ -89,6 +93,7 @@ impl Whole {
             Kind::Flow => self.flows.contains_key(name),
             Kind::Team => self.teams.contains_key(name),
             Kind::Campaign => self.campaigns.contains_key(name),
+            Kind::Form => self.forms.contains_key(name),
         }
     }
 }

@@ -13,7 +13,8 @@ use tandem_routing::{
     settings::{
         AgentEntry, Entry, IfMissing, Kind, QueueEntry, SettingsSpec, Value, Values, agent,
         flow::{STEP, STEP_NAME},
-        queue::EXIT_KEYS,
+        form::PAGE,
+        queue::{EXIT_KEYS, SCRIPT, SURVEY},
     },
     time::UtcMillis,
 };
@@ -74,6 +75,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     put(&before.calendars, &after.calendars, &mut found);
     put(&before.queues, &after.queues, &mut found);
     put(&before.flows, &after.flows, &mut found);
+    put(&before.forms, &after.forms, &mut found);
     put(&before.numbers, &after.numbers, &mut found);
     put(&before.teams, &after.teams, &mut found);
     put(&before.agents, &after.agents, &mut found);
@@ -85,6 +87,7 @@ pub(super) fn differences(before: &Whole, after: &Whole) -> Vec<Difference> {
     gone(&before.phones, &after.phones, &mut found);
     gone(&before.sites, &after.sites, &mut found);
     gone(&before.numbers, &after.numbers, &mut found);
+    gone(&before.forms, &after.forms, &mut found);
     gone(&before.flows, &after.flows, &mut found);
     gone(&before.queues, &after.queues, &mut found);
     gone(&before.agents, &after.agents, &mut found);
@@ -132,8 +135,8 @@ fn fields_of<T: Entry>(before: &T, after: &T) -> Vec<FieldChange> {
     let (old, new) = (shown(before), shown(after));
     let mut changes = Vec::new();
     for key in T::KIND.settings().iter().map(exported_key) {
-        if T::KIND == Kind::Flow && key == STEP.key {
-            compare_steps(old.get(key), new.get(key), &mut changes);
+        if T::KIND == Kind::Flow && key == STEP.key || T::KIND == Kind::Form && key == PAGE.key {
+            compare_parts(key, old.get(key), new.get(key), &mut changes);
         } else {
             compare(key, old.get(key), new.get(key), &mut changes);
         }
@@ -141,8 +144,9 @@ fn fields_of<T: Entry>(before: &T, after: &T) -> Vec<FieldChange> {
     changes
 }
 
-/// A flow's steps by their names, and their order if that changes: it says where a step without `next` leads.
-fn compare_steps(
+/// A flow's steps or a form's pages by their names, and their order if that changes: it says which one follows.
+fn compare_parts(
+    list_key: &str,
     before: Option<&toml::Value>,
     after: Option<&toml::Value>,
     changes: &mut Vec<FieldChange>,
@@ -162,7 +166,8 @@ fn compare_steps(
     };
     let gone = old.iter().filter(|(name, _)| find(&new, name).is_none());
     for (name, _) in new.iter().chain(gone) {
-        let (key, before, after) = (format!("step.{name}"), find(&old, name), find(&new, name));
+        let (key, before, after) =
+            (format!("{list_key}.{name}"), find(&old, name), find(&new, name));
         changes.extend((before != after).then_some(FieldChange { key, before, after }));
     }
     let order = |all: &[(String, String)]| {
@@ -229,6 +234,7 @@ pub(super) fn steps(
     steps.extras(&current.sites, &target.sites);
     steps.extras(&current.calendars, &target.calendars);
     steps.extras(&current.flows, &target.flows);
+    steps.extras(&current.forms, &target.forms);
     steps.extras(&current.queues, &target.queues);
     steps.extras(&current.numbers, &target.numbers);
     steps.teams();
@@ -397,8 +403,10 @@ impl Steps<'_> {
                 let (tenant, mut spec) =
                     (self.tenant, Box::new(SettingsSpec::extras(before, entry)));
                 // They have no other command that could create them.
-                if matches!(E::KIND, Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Campaign)
-                    && !current.contains_key(name)
+                if matches!(
+                    E::KIND,
+                    Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Campaign | Kind::Form
+                ) && !current.contains_key(name)
                 {
                     spec.if_missing = IfMissing::Create;
                 }
@@ -460,15 +468,21 @@ impl Steps<'_> {
         }
     }
 
-    /// A flow and a queue may lead to each other, so the queues that go lose their exit keys first.
-    fn remove_flows(&mut self, queues_gone: &[&Name]) {
+    /// Flows, forms and queues may name each other, so the queues that go lose their exit keys and forms first.
+    fn remove_flows_and_forms(&mut self, queues_gone: &[&Name]) {
         let (tenant, current, target) = (self.tenant, self.current, self.target);
         for known in queues_gone.iter().filter_map(|name| current.queues.get(*name)) {
             let mut without = known.clone();
-            if without.extras.remove(EXIT_KEYS.key).is_some() {
+            without
+                .extras
+                .retain(|key, _| ![EXIT_KEYS.key, SCRIPT.key, SURVEY.key].contains(&key.as_str()));
+            if without != *known {
                 let spec = SettingsSpec::extras(&known.extras, &without).into();
                 self.push(Kind::Queue, known.name(), Command::ChangeSettings { tenant, spec });
             }
+        }
+        for name in current.forms.keys().filter(|name| !target.forms.contains_key(*name)) {
+            self.push(Kind::Form, name, Command::RemoveForm { tenant, form: name.clone() });
         }
         for name in current.flows.keys().filter(|name| !target.flows.contains_key(*name)) {
             self.push(Kind::Flow, name, Command::RemoveFlow { tenant, flow: name.clone() });
@@ -494,7 +508,7 @@ impl Steps<'_> {
                 self.configure_queue(&queue);
             }
         }
-        self.remove_flows(&queues);
+        self.remove_flows_and_forms(&queues);
         for name in queues {
             let queue = name.clone();
             self.push(Kind::Queue, name, Command::RemoveQueue { tenant, queue });

@@ -5,9 +5,9 @@ use std::{collections::BTreeMap, convert::identity};
 use tandem_routing::{
     name::Name,
     settings::{
-        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, Kind, NumberEntry, PhoneEntry,
-        QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, campaign::ZONES, flow::STEP,
-        normal,
+        AgentEntry, CalendarEntry, CampaignEntry, Entry, FlowEntry, FormEntry, Kind, NumberEntry,
+        PhoneEntry, QueueEntry, SiteEntry, TeamEntry, TenantEntry, TrunkEntry, campaign::ZONES,
+        flow::STEP, normal,
     },
 };
 use toml::de::{DeTable, DeValue};
@@ -38,6 +38,7 @@ pub(super) struct Said {
     pub(super) flows: Entries<FlowEntry>,
     pub(super) teams: Entries<TeamEntry>,
     pub(super) campaigns: Entries<CampaignEntry>,
+    pub(super) forms: Entries<FormEntry>,
     /// The prompts that they name.
     pub(super) prompts: Vec<(String, At)>,
     /// Problems, in no order.
@@ -128,7 +129,7 @@ fn elsewhere(kind: Kind) -> &'static [(&'static str, &'static str)] {
                 "a campaign's state is not configuration: use tandem campaign start or pause",
             ),
         ],
-        Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow => &[],
+        Kind::Tenant | Kind::Calendar | Kind::Queue | Kind::Number | Kind::Flow | Kind::Form => &[],
     }
 }
 
@@ -219,6 +220,7 @@ fn read_one(texts: &Texts<'_>, file: usize, document: &DeTable<'_>, said: &mut S
                 Kind::Flow => read_row(row, reader, &mut said.flows, identity),
                 Kind::Team => read_row(row, reader, &mut said.teams, identity),
                 Kind::Campaign => read_row(row, reader, &mut said.campaigns, identity),
+                Kind::Form => read_row(row, reader, &mut said.forms, identity),
             }
         }
     }
@@ -272,6 +274,9 @@ fn read_row<T: Entry>(
     {
         reader.problem(keys.get(ZONES.key).copied().unwrap_or(at), fault);
     }
+    if T::KIND == Kind::Form && reader.problems.len() == problems {
+        super::forms::check(name.as_str(), &entry.values(), value, reader);
+    }
     if T::KIND == Kind::Flow && reader.problems.len() == problems {
         flows::check(name.as_str(), &entry.values(), value, reader);
     }
@@ -297,6 +302,7 @@ impl Said {
                 Kind::Flow => self.flows.contains_key(name),
                 Kind::Team => self.teams.contains_key(name),
                 Kind::Campaign => self.campaigns.contains_key(name),
+                Kind::Form => self.forms.contains_key(name),
             };
             let there = current.has(*kind, name);
             let stays = there && (prune == Prune::No || *kind == Kind::Site);
@@ -332,6 +338,7 @@ impl Said {
         look!(flows);
         look!(teams);
         look!(campaigns);
+        look!(forms);
         self.problems.append(&mut found);
     }
 }

@@ -28,6 +28,7 @@ pub(super) fn text(tenant: TenantId, whole: &Whole) -> String {
     whole.agents.values().for_each(|row| entry(&mut text, row));
     whole.phones.values().for_each(|row| entry(&mut text, row));
     whole.campaigns.values().for_each(|row| entry(&mut text, row));
+    whole.forms.values().for_each(|row| entry(&mut text, row));
     text
 }
 

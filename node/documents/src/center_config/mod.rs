@@ -17,6 +17,7 @@ mod flow_numbers;
 mod flow_warnings;
 mod flows;
 mod form;
+mod forms;
 pub mod nesting;
 pub mod notation;
 mod pack;
@@ -73,7 +74,7 @@ const PROBLEMS_FOUND_MAX: usize = 2_000;
 /// Each removal looks at all of those, and every node does that while calls wait.
 const REMOVAL_WORK_MAX: usize = 20_000_000;
 
-/// What becomes of calendars, queues, numbers, agents, phones, flows, teams, campaigns and trunks that no document speaks of.
+/// What becomes of calendars, queues, numbers, agents, phones, flows, teams, campaigns, forms and trunks that no document speaks of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Prune {
     /// They stay as they are.
@@ -114,7 +115,7 @@ pub struct Plan {
 /// What becomes of one thing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
-    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone`, `flow`, `team` or `campaign`.
+    /// `tenant`, `site`, `calendar`, `queue`, `number`, `agent`, `trunk`, `phone`, `flow`, `team`, `campaign` or `form`.
     pub kind: &'static str,
     pub name: Name,
     /// New, changed or removed.
@@ -404,6 +405,7 @@ impl Said {
             Kind::Flow => self.flows.get(name).map(|row| row.at),
             Kind::Team => self.teams.get(name).map(|row| row.at),
             Kind::Campaign => self.campaigns.get(name).map(|row| row.at),
+            Kind::Form => self.forms.get(name).map(|row| row.at),
         }
     }
 
@@ -421,6 +423,7 @@ impl Said {
             Kind::Flow => self.flows.get(name).map(|row| &row.keys),
             Kind::Team => self.teams.get(name).map(|row| &row.keys),
             Kind::Campaign => self.campaigns.get(name).map(|row| &row.keys),
+            Kind::Form => self.forms.get(name).map(|row| &row.keys),
         };
         let is_like = |key: &String| key.starts_with(like) || like.starts_with(key.as_str());
         keys?.iter().find(|(key, _)| is_like(key)).map(|(_, at)| *at)
@@ -466,6 +469,7 @@ impl Said {
         target.teams.extend(teams);
         let campaigns = self.campaigns.iter().map(|(name, row)| (name.clone(), row.entry.clone()));
         target.campaigns.extend(campaigns);
+        target.forms.extend(self.forms.iter().map(|(name, row)| (name.clone(), row.entry.clone())));
         target
     }
 }

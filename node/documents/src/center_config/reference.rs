@@ -9,7 +9,7 @@ use tandem_routing::{
 
 const HEAD: &str = "# Settings
 
-This page lists every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams and campaigns.
+This page lists every setting of tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams, campaigns and forms.
 
 - [Configuration files](operating/configuration-as-files.md) and the API use the **key**. A key that ends in `_ms` takes milliseconds: `ring_ms = 20000`.
 - [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the **option**, which takes times in seconds: `--ring 20`.

@@ -248,7 +248,8 @@ fn unmet(
             | Kind::Phone
             | Kind::Flow
             | Kind::Team
-            | Kind::Campaign => {}
+            | Kind::Campaign
+            | Kind::Form => {}
         }
         for lack in lacking(staff, asked) {
             let at = said.at_key(one.kind, &one.name, "requirement");

@@ -49,6 +49,7 @@ use crate::{
         consensus::Core,
         storage::{
             GROUP, Store, first_in,
+            forms::Versions,
             lanes::{Reader, Unread},
             row_at,
         },
@@ -75,9 +76,12 @@ fn key(ordinal: u64) -> Vec<u8> {
 
 impl Scan {
     pub(crate) fn new(api: &Api, utc_ms: Range<u64>) -> Result<Self, Status> {
-        let core = api.core()?;
+        Ok(Self::of(api.core()?, api.foreground.clone(), utc_ms))
+    }
+
+    pub(crate) fn of(core: Arc<Core>, foreground: Foreground, utc_ms: Range<u64>) -> Self {
         let lanes = core.store.read(|replica, _| Unread::all(&replica.0));
-        Ok(Self { core, foreground: api.foreground.clone(), lanes, utc_ms })
+        Self { core, foreground, lanes, utc_ms }
     }
 
     /// Hands them out until `each` has enough, and returns where there may be more. A later run can go on with that.
@@ -188,6 +192,7 @@ pub(super) struct Wanted {
     /// What has ended before was a former agent's.
     since: ClusterTime,
     visible: Option<Arc<Visible>>,
+    versions: Versions,
 }
 
 fn is_like(wanted: &Name, name: &str) -> bool {
@@ -214,6 +219,7 @@ impl Wanted {
             ended_utc_ms: 0..u64::MAX,
             since: ClusterTime(0),
             visible,
+            versions: Versions::default(),
         }
     }
 
@@ -300,6 +306,11 @@ impl Wanted {
             placed_by: placed_by.unwrap_or_default().to_owned(),
             has_note: !note.is_empty(),
             note: if is_shown { note } else { String::new() },
+            answers: if is_shown {
+                self.versions.answers_of(store, contact.tenant, contact.id)?
+            } else {
+                BTreeMap::new()
+            },
         }))
     }
 }
@@ -350,6 +361,7 @@ impl Api {
             ended_utc_ms: asked.ended_from_utc_ms..ended_to_ms,
             since: self.own_since()?,
             visible: self.visible.clone(),
+            versions: Versions::default(),
         };
         if wanted.caller.is_some() || wanted.numbers == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;

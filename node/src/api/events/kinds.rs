@@ -7,7 +7,7 @@ use tandem_cluster::{
 };
 
 /// The name of each kind.
-pub(super) const KINDS: [&str; 56] = [
+pub(super) const KINDS: [&str; 58] = [
     "contact-entered",
     "contact-overflowed",
     "contact-moved",
@@ -64,6 +64,8 @@ pub(super) const KINDS: [&str; 56] = [
     "alert-fired",
     "alert-ended",
     "attempt-ended",
+    "answers-saved",
+    "review-changed",
 ];
 
 pub(super) fn emergency_kind(call: &EmergencyCall) -> &'static str {
@@ -136,5 +138,7 @@ pub(super) fn kind(what: &What) -> &'static str {
         What::AlertFired(_) => "alert-fired",
         What::AlertEnded { .. } => "alert-ended",
         What::AttemptEnded { .. } => "attempt-ended",
+        What::AnswersSaved { .. } => "answers-saved",
+        What::ReviewChanged { .. } => "review-changed",
     }
 }

@@ -442,6 +442,24 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             contact: contact.map(|id| id.to_string()).unwrap_or_default(),
             ..event
         },
+        What::AnswersSaved { contact, caller, agent, form, page, is_finished, answers } => Event {
+            contact: contact.to_string(),
+            caller: number(&caller),
+            agent: agent.as_ref().map(Name::to_string).unwrap_or_default(),
+            name: form.to_string(),
+            step: page,
+            reason: if is_finished { "finished" } else { "" }.to_owned(),
+            answers: if numbers == CallerNumbers::Shown { answers.0 } else { <_>::default() },
+            ..event
+        },
+        What::ReviewChanged { review, form, agent, state } => Event {
+            contact: review.contact.to_string(),
+            review: review.to_string(),
+            agent: agent.to_string(),
+            name: form.to_string(),
+            to: state.word().to_owned(),
+            ..event
+        },
         What::ContactErased { contact } => Event { contact: contact.to_string(), ..event },
         What::AnnouncementSwitched { prompt } => {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
@@ -555,6 +573,7 @@ fn thing_name(thing: Thing) -> &'static str {
         Thing::Flow => "flow",
         Thing::Team => "team",
         Thing::Campaign => "campaign",
+        Thing::Form => "form",
     }
 }
 

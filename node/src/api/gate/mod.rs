@@ -43,6 +43,7 @@ use crate::{
     background::Foreground,
     cluster::{consensus::ReadError, server::Membership},
     drills::Drills,
+    edge::ask::Asker,
     outbound, recordings,
     support::Support,
 };
@@ -68,6 +69,8 @@ pub(crate) struct Gate {
     pub(super) realm: String,
     pub(super) numbers: Reader,
     pub(super) outbound: outbound::Client,
+    pub(super) asker: Asker,
+    pub(super) articles: super::forms::articles::Collections,
     pub(super) streams: Streams,
     pub(super) live: Live,
     pub(super) rosters: Rosters,
@@ -121,6 +124,7 @@ impl Gate {
         support: Arc<Support>,
         settings: &Settings,
         outbound: outbound::Client,
+        asker: Asker,
     ) -> Arc<Self> {
         fn rate<K: Eq + std::hash::Hash>(per_s: u32) -> Rate<K> {
             Rate::new(5 * per_s, Duration::from_secs(1) / per_s)
@@ -136,6 +140,8 @@ impl Gate {
             numbers: settings.numbers.clone(),
             relying: Relying::new(outbound.clone()),
             outbound,
+            asker,
+            articles: <_>::default(),
             streams: Streams::default(),
             live: Live::default(),
             rosters: Rosters::default(),
@@ -163,6 +169,7 @@ impl Gate {
                 webhooks::keep(&own, core()),
                 alerts::keep(&own, core()),
                 super::campaigns::keep(core()),
+                super::reviews::sampling::keep(&own, core()),
                 saved_reports::keep(&own, core())
             );
         });

@@ -43,7 +43,11 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
             IMPORT_BYTES_MAX + CHANGE_MESSAGE_BYTES_MAX
         }
         "Prompts.Put" => PROMPT_MESSAGE_BYTES_MAX,
-        "Campaigns.AddLeads"
+        "Articles.Put"
+        | "Forms.Put"
+        | "Forms.Test"
+        | "Reviews.Score"
+        | "Campaigns.AddLeads"
         | "Callers.Change"
         | "Callers.Check"
         | "Callers.LoadRegister"
@@ -127,6 +131,7 @@ impl Api {
             agents_server::AgentsServer,
             alerts_server::AlertsServer,
             audit_server::AuditServer,
+            articles_server::ArticlesServer,
             calendars_server::CalendarsServer,
             callers_server::CallersServer,
             campaigns_server::CampaignsServer,
@@ -140,6 +145,7 @@ impl Api {
             drills_server::DrillsServer,
             events_server::EventsServer,
             flows_server::FlowsServer,
+            forms_server::FormsServer,
             hosts_server::HostsServer,
             lines_server::LinesServer,
             mail_server::MailServer,
@@ -149,6 +155,8 @@ impl Api {
             queues_server::QueuesServer,
             rebalance_server::RebalanceServer,
             recordings_server::RecordingsServer,
+            reviews_server::ReviewsServer,
+            scripts_server::ScriptsServer,
             saved_reports_server::SavedReportsServer,
             sessions_server::SessionsServer,
             settings_server::SettingsServer,

@@ -99,7 +99,7 @@ pub(super) fn recording(
         expires_utc_ms: if entry.is_held || entry.made.is_none() {
             0
         } else {
-            about.expires(made.length).0
+            about.expires(made.length).max(entry.needed_until()).0
         },
         held: entry.is_held,
         caller_was_told: about.was_told,

@@ -36,7 +36,7 @@ use super::{
     name_if_any,
     paging::{PAGE_ROWS_MAX, Page},
     read::View,
-    statistics::{agent_sums, queue_sums, site_sums},
+    statistics::{agent_figures_are_hidden, agent_sums, queue_sums, site_sums},
     teams::visible::Visible,
 };
 use crate::{
@@ -158,6 +158,12 @@ impl Api {
                 return Err(Status::failed_precondition(
                     "reports begin when all nodes are upgraded; until then the last two days can be read",
                 ));
+            }
+            let names_agents = is_of_agents(subject)
+                && asked.subject != "team"
+                && (name.is_some() || !asked.together);
+            if names_agents && machine.queue().hides_agent_figures(view.tenant) {
+                return Err(agent_figures_are_hidden());
             }
             let naming = match (asked.together, of_tenants) {
                 (true, _) => Naming::Together,

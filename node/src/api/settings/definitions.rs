@@ -52,7 +52,7 @@ fn of_shape(shape: &Shape) -> api::SettingDefinition {
     }
 }
 
-pub(super) fn json(value: &Value) -> serde_json::Value {
+pub(in crate::api) fn json(value: &Value) -> serde_json::Value {
     match value {
         Value::Flag(is) => (*is).into(),
         Value::Whole(whole) => (*whole).into(),

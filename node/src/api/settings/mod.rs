@@ -1,6 +1,6 @@
 //! `Settings`: single settings of anything that is configured.
 
-mod definitions;
+pub(super) mod definitions;
 pub(crate) mod documents;
 
 use std::collections::BTreeMap;
@@ -106,6 +106,7 @@ impl Api {
             }
             Kind::Team => Rejection::TeamMustExist(name.clone()),
             Kind::Campaign => return view.campaign(name).map(drop),
+            Kind::Form => return Ok(()),
             Kind::Tenant
             | Kind::Site
             | Kind::Calendar
@@ -248,11 +249,17 @@ fn spec_asked(asked: &api::ChangeSettingsRequest) -> Result<SettingsSpec, Status
         (false, _) => IfMissing::Refuse,
         (
             true,
-            Kind::Tenant | Kind::Trunk | Kind::Phone | Kind::Flow | Kind::Team | Kind::Campaign,
+            Kind::Tenant
+            | Kind::Trunk
+            | Kind::Phone
+            | Kind::Flow
+            | Kind::Team
+            | Kind::Campaign
+            | Kind::Form,
         ) => IfMissing::Create,
         (true, _) => {
             let text = format!(
-                "create is for tenants, trunks, phones, flows, teams and campaigns, not for kind {}",
+                "create is for tenants, trunks, phones, flows, teams, campaigns and forms, not for kind {}",
                 asked.kind
             );
             return Err(Status::invalid_argument(text));

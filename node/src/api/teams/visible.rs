@@ -158,9 +158,10 @@ impl<'a> View<'a> {
             .is_some_and(|visible| !visible.has_team(self.machine.queue().team_of(row).as_ref()))
     }
 
-    /// An agent's figures cover all their queues.
+    /// An agent's figures cover all their queues, and a tenant may hide them from everybody.
     pub(in crate::api) fn sees_figures_of_agents(&self) -> bool {
         self.visible.is_none_or(Visible::is_limited_to_teams)
+            && !self.machine.queue().hides_agent_figures(self.tenant)
     }
 
     pub(in crate::api) fn sees_queue(&self, name: &str) -> bool {
@@ -275,7 +276,13 @@ impl Api {
         }
         let reads_history = matches!(
             self.rule.name.as_str(),
-            "Statistics.Report" | "Contacts.Search" | "Recordings.List"
+            "Statistics.Report"
+                | "Contacts.Search"
+                | "Recordings.List"
+                | "Forms.ListAnswers"
+                | "Forms.Report"
+                | "Reviews.List"
+                | "Reviews.Quality"
         );
         let purview =
             Purview { teams: team.into_iter().collect(), queues: names("queue", queues)? };

@@ -22,7 +22,7 @@ use tandem_routing::versions::INTEGRATIONS_SINCE;
 use super::{
     GROUP, Store,
     callers::{Callers, Source},
-    catalog, history, leads, read_aside, row_at,
+    catalog, forms, history, leads, read_aside, row_at,
 };
 use crate::{
     cluster::consensus::Core,
@@ -136,6 +136,8 @@ async fn erase(
     if !tell_the_log(core, recorded.untold).await {
         return Ok(Erasing::IsPutOff);
     }
+    // A review may outlast its contact's record, and the recording then says whose it is.
+    let filled_in = &theirs | &recorded.contacts.iter().copied().collect();
     let (calls, known, folder) = (recorded.contacts, theirs.clone(), recordings.clone());
     let audio = read_aside(store, move |_| {
         let calls = calls.into_iter().try_for_each(|id| folder.erase(Kind::Call.of(id)));
@@ -162,6 +164,8 @@ async fn erase(
     });
     let (_, events) = events.await?;
 
+    let filled_in = &filled_in | &*erased_before.lock();
+    let answers = read_aside(store, move |store| forms::erased(store, &filled_in)).await?;
     let notes = read_aside(store, move |store| {
         let mut rows = Vec::new();
         for key in theirs.into_iter().map(|contact| Outcome::key(GROUP, contact)) {
@@ -171,7 +175,7 @@ async fn erase(
         }
         Ok(rows)
     });
-    for rows in [events, notes.await?, recorded.rows, visits, contacts] {
+    for rows in [events, answers, notes.await?, recorded.rows, visits, contacts] {
         for some in rows.chunks(ROWS_READ) {
             store.history_import(some.to_vec()).await?;
         }

@@ -12,6 +12,7 @@ use tandem_cluster::{
     campaigns::stored::Stored,
     feed::{RowHead, read_feed_key},
     figures::block::{self, Place},
+    forms::stored,
     history::{EndedContact, outcome::Outcome, quality::LineQuality},
     ids::{ContactId, DiskId, NodeId, SiteId},
     machine::Machine,
@@ -150,6 +151,10 @@ pub(crate) async fn page(
                 }
                 None if Stored::has(&key) => {
                     Stored::read::<()>(&value).is_none_or(|(at, ())| at.0 >= asked.audit_since_ms)
+                }
+                None if stored::has(&key) => {
+                    has_merge
+                        || stored::time_of(&value).is_none_or(|at| at.0 >= asked.audit_since_ms)
                 }
                 None if has_merge && is_born_alone(&key) => true,
                 None => happened(&key, &value).is_none_or(|at| at.0 >= asked.since_ms),

@@ -5,6 +5,7 @@ mod callers;
 pub(crate) mod catalog;
 mod erasing;
 pub(crate) mod figures;
+pub(crate) mod forms;
 pub(crate) mod history;
 pub(crate) mod lanes;
 pub(crate) mod leads;

@@ -3,11 +3,12 @@
 //! Not decided by the log: a consumer that asks for what is gone is told so (`tandem_cluster::feed`), and
 //! asks another node.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, ops::Range, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     audit::Record,
     feed::{FeedHead, RowHead, feed_key, read_feed_key},
+    forms::stored::{self, Shelf},
     history::{EndedContact, outcome::Outcome, quality::LineQuality},
     ids::{ContactId, GroupId, Ordinal},
     limits::AUDIT_KEPT_MS,
@@ -17,7 +18,7 @@ use tandem_cluster::{
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
-use super::{GROUP, callers::Callers, erasing, figures, leads};
+use super::{GROUP, callers::Callers, erasing, figures, forms, leads};
 use crate::{
     cluster::{consensus::Core, replica::Replica},
     node_config::Config,
@@ -41,23 +42,64 @@ const CHECK_EVERY: Duration = Duration::from_secs(30);
 /// How often it checks for erasures, and for a day to add up.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
-/// Rows of the history that are keyed by a contact's id.
-struct Ended {
-    key: fn(GroupId, ContactId) -> Vec<u8>,
+/// Rows of the history that expire one by one.
+struct Expiring {
+    keys: Range<Vec<u8>>,
     time_of: fn(&[u8]) -> Option<ClusterTime>,
+    kept_for: Millis,
+    sweep: Sweep,
 }
 
-const CONTACTS: Ended =
-    Ended { key: history_key, time_of: |value| EndedContact::read(value).map(|row| row.ended) };
-/// They hold typed digits and voicemails.
-const VISITS: Ended = Ended { key: EndedVisit::key, time_of: EndedVisit::time_of };
-const OUTCOMES: Ended =
-    Ended { key: Outcome::key, time_of: |value| Outcome::read(value).map(|(given, _)| given) };
-
-const QUALITIES: Ended = Ended {
-    key: LineQuality::key,
-    time_of: |value| LineQuality::read(value).map(|(reported, _)| reported),
-};
+impl Expiring {
+    fn all(config: &Config, disk_bytes: u64) -> Vec<Self> {
+        let [with_contacts, with_figures] = [config.node.history_days, config.node.figures_days]
+            .map(|days| Millis(days * figures::DAY_MS));
+        let sweep = |bytes_max| Sweep { bytes_max, ..Sweep::default() };
+        let by_contact = |key: fn(GroupId, ContactId) -> Vec<u8>, time_of, bytes_max| {
+            let [first, end] = [0, u64::MAX]
+                .map(|ordinal| key(GROUP, ContactId { group: GROUP, ordinal: Ordinal(ordinal) }));
+            Self { keys: first..end, time_of, kept_for: with_contacts, sweep: sweep(bytes_max) }
+        };
+        let on_shelf = |shelf: Shelf, kept_for| {
+            let first = shelf.prefix(GROUP);
+            Self {
+                keys: first.clone()..stored::end_of(&first),
+                time_of: stored::time_of,
+                kept_for,
+                sweep: sweep(u64::MAX),
+            }
+        };
+        vec![
+            by_contact(
+                history_key,
+                |value| EndedContact::read(value).map(|row| row.ended),
+                u64::MAX,
+            ),
+            by_contact(
+                Outcome::key,
+                |value| Outcome::read(value).map(|(given, _)| given),
+                u64::MAX,
+            ),
+            by_contact(
+                LineQuality::key,
+                |value| LineQuality::read(value).map(|(reported, _)| reported),
+                u64::MAX,
+            ),
+            // They hold typed digits and voicemails.
+            by_contact(
+                EndedVisit::key,
+                EndedVisit::time_of,
+                disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX,
+            ),
+            on_shelf(Shelf::Answers, with_contacts),
+            on_shelf(Shelf::Fillings, with_contacts),
+            on_shelf(Shelf::Flags, with_contacts),
+            on_shelf(Shelf::Reviews, with_figures),
+            on_shelf(Shelf::ReviewsByTime, with_figures),
+            on_shelf(Shelf::Opinions, with_figures),
+        ]
+    }
+}
 
 /// A reading of all rows of one kind, which goes on over many checks.
 #[derive(Debug, Default)]
@@ -97,9 +139,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
     let mut callers = Callers::new(config.node.data_dir.clone());
     let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
     let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
-    let [mut contact, mut outcome, mut quality, mut visit] =
-        [u64::MAX, u64::MAX, u64::MAX, disk_bytes / 100 * VOICEMAIL_DISK_PERCENT_MAX]
-            .map(|bytes_max| Sweep { bytes_max, ..Sweep::default() });
+    let mut expiring = Expiring::all(&config, disk_bytes);
     let mut attempt = None;
     loop {
         let done = tokio::select! {
@@ -116,10 +156,10 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
                 drop_audit(store).await?;
                 super::unused::drop_all(&core).await?;
                 leads::drop_old(&core, &mut attempt).await?;
-                drop_ended(store, &CONTACTS, kept_for, &mut contact).await?;
-                drop_ended(store, &OUTCOMES, kept_for, &mut outcome).await?;
-                drop_ended(store, &QUALITIES, kept_for, &mut quality).await?;
-                drop_ended(store, &VISITS, kept_for, &mut visit).await
+                for rows in &mut expiring {
+                    drop_ended(store, rows).await?;
+                }
+                forms::drop_orphans(&core).await
             }.await,
         };
         if let Err(error) = done {
@@ -176,16 +216,12 @@ async fn drop_audit(store: &StoreHandle<Replica>) -> Result<(), StoreError> {
 /// before it.
 async fn drop_ended(
     store: &StoreHandle<Replica>,
-    rows: &Ended,
-    kept_for: Millis,
-    sweep: &mut Sweep,
+    Expiring { keys, time_of, kept_for, sweep }: &mut Expiring,
 ) -> Result<(), StoreError> {
     let now = store.read(|replica, _| replica.0.now());
-    let id = |ordinal| ContactId { group: GROUP, ordinal: Ordinal(ordinal) };
-    let (first, end) = ((rows.key)(GROUP, id(0)), (rows.key)(GROUP, id(u64::MAX)));
     for _ in 0..PAGES_PER_CHECK {
-        let (reader, from) = (store.clone(), sweep.place.as_ref().unwrap_or(&first).clone());
-        let end = end.clone();
+        let (reader, from) = (store.clone(), sweep.place.as_ref().unwrap_or(&keys.start).clone());
+        let end = keys.end.clone();
         let reading = tokio::task::spawn_blocking(move || {
             reader.history_between(&from, &end, ENDED_PER_PAGE)
         });
@@ -197,12 +233,12 @@ async fn drop_ended(
             return Ok(());
         };
         let no_room_before = sweep.no_room_before;
-        let is_old = |at| now.since(at) >= kept_for || at < no_room_before;
-        for (from, to) in runs_of_old(&page, is_old, rows.time_of) {
+        let is_old = |at| now.since(at) >= *kept_for || at < no_room_before;
+        for (from, to) in runs_of_old(&page, is_old, *time_of) {
             store.history_remove(from.to_vec(), [to, &[0]].concat()).await?;
         }
         for (_, value) in &page {
-            if let Some(ended) = (rows.time_of)(value).filter(|ended| !is_old(*ended)) {
+            if let Some(ended) = time_of(value).filter(|ended| !is_old(*ended)) {
                 sweep.count(ended, value.len());
             }
         }

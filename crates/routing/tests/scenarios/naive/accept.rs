@@ -109,7 +109,8 @@ impl Judge {
             | Command::RemovePhone { .. }
             | Command::RemoveFlow { .. }
             | Command::RemoveTeam { .. }
-            | Command::RemoveCampaign { .. } => {
+            | Command::RemoveCampaign { .. }
+            | Command::RemoveForm { .. } => {
                 unreachable!("histories have neither: they decide nothing in the queue")
             }
             Command::Accept { offer, contact } => self.connects(*offer, *contact),

@@ -79,6 +79,7 @@ impl Notation {
                 Shape::Name(Some(Kind::Site)) => "SITE",
                 Shape::Name(Some(Kind::Calendar)) => "CALENDAR",
                 Shape::Name(Some(Kind::Flow)) => "FLOW",
+                Shape::Name(Some(Kind::Form)) => "FORM",
                 Shape::Name(Some(Kind::Team)) => "TEAM",
                 Shape::Name(_) => "NAME",
                 Shape::Written(Syntax::Prompt) => "PROMPT",

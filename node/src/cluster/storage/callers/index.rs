@@ -9,7 +9,10 @@ use std::{
 };
 
 use tandem_cluster::{
-    feed::FeedRow, history::EndedContact, ids::ContactId, recording::catalog::Fact,
+    feed::{FeedRow, What},
+    history::EndedContact,
+    ids::ContactId,
+    recording::catalog::Fact,
     visits::EndedVisit,
 };
 use tandem_routing::name::CallerNumber;
@@ -211,9 +214,10 @@ impl Index {
             Source::Events => {
                 let row = FeedRow::read(GROUP, key, value);
                 for mut record in row.into_iter().flat_map(|row| row.records) {
+                    let has_answers = matches!(&record.what, What::AnswersSaved { answers, .. } if !answers.is_empty());
                     let Some((contact, caller)) = record.what.caller_mut() else { continue };
-                    // An erasure changes nothing in an event without a number.
-                    if caller.is_withheld() {
+                    // An erasure changes nothing in an event without a number or answers.
+                    if caller.is_withheld() && !has_answers {
                         continue;
                     }
                     if self.erased.contains(&contact.ordinal.0) {

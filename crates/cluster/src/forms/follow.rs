@@ -1,0 +1,165 @@
+//! Keeps forms in step with the configuration and the contacts: versions are stored, scripts begin, and rules flag calls.
+
+use std::collections::BTreeSet;
+
+use tandem_form::answer::Answers;
+use tandem_routing::{
+    entity::{Contact, ContactState, contact_bytes},
+    name::Name,
+    settings::form::Sampling,
+    time::Millis,
+    versions::FORMS_SINCE,
+};
+
+use super::{
+    answers::{AGENT, Beginning, CALLER, Served, Verdict},
+    review::{Cause, Flag},
+    stored::Shelf,
+};
+use crate::{
+    feed::{found, latest},
+    ids::{AgentId, ContactId, TenantId},
+    machine::Machine,
+};
+
+fn talker(row: Option<&Contact>) -> Option<AgentId> {
+    if let ContactState::Connected { agent, .. } = row?.state { Some(agent) } else { None }
+}
+
+impl Machine {
+    pub(crate) fn follow_forms(&mut self) {
+        let changed = self.queue.changed_forms().map(|(tenant, name)| (tenant, name.clone()));
+        for (tenant, name) in BTreeSet::from_iter(changed) {
+            match self.queue.form_named(tenant, &name).cloned() {
+                Some(rules) => self.shelve(
+                    Shelf::version(self.group, tenant, &name, rules.version),
+                    &rules.values,
+                ),
+                None => _ = self.drawn_weeks.remove(&(tenant, name)),
+            }
+        }
+        if self.queue.forms().len() == 0 && self.review_tasks.is_empty() {
+            return;
+        }
+        for id in BTreeSet::from_iter(self.queue.contacts().changed().map(|(id, _)| *id)) {
+            self.follow_contact_in_forms(id);
+        }
+    }
+
+    fn follow_contact_in_forms(&mut self, id: ContactId) {
+        let (before, after) = (found(self.queue.contacts(), &id), self.queue.contacts().get(&id));
+        let hold = |row: Option<&Contact>| talker(row).zip(row?.on_hold);
+        let ended_hold = before.zip(hold(before)).filter(|(_, ended)| hold(after) != Some(*ended));
+        let held = ended_hold.and_then(|(row, (agent, since))| {
+            Some((row.tenant, self.served(row, agent)?, self.now().since(since)))
+        });
+        let is_new = |agent: &AgentId| talker(before) != Some(*agent);
+        let script = after
+            .zip(talker(after).filter(is_new))
+            .and_then(|(row, agent)| Some((row.tenant, self.script_for(row, agent)?)));
+        if after.is_none() {
+            self.review_tasks.remove(&id);
+        }
+        if let Some((tenant, served, lasted)) = held {
+            self.flag_hold(tenant, id, &served, lasted);
+        }
+        if let Some((tenant, beginning)) = script {
+            self.begin_form(tenant, id, beginning);
+        }
+    }
+
+    /// `None` when the contact's queue is gone.
+    pub(crate) fn served(&self, contact: &Contact, agent: AgentId) -> Option<Served> {
+        let own = latest(self.queue.agents(), &agent).filter(|row| row.tenant == contact.tenant);
+        Some(Served {
+            queue: latest(self.queue.queues(), &contact.queue)?.name.clone(),
+            agent: own.map(|row| row.name.clone()),
+            team: own.and_then(|row| self.queue.team_of(row)),
+        })
+    }
+
+    fn script_for(&self, contact: &Contact, agent: AgentId) -> Option<Beginning> {
+        let attempt = self.attempt_of_contact(contact.id);
+        let form = self.queue.script_of(
+            self.queue.queues().get(&contact.queue)?,
+            attempt.map(|row| &row.campaign),
+        )?;
+        if self.is_internal(contact.id) || self.review_tasks.contains(&contact.id) {
+            return None;
+        }
+        let served = self.served(contact, agent)?;
+        let mut attributes = self.attributes_of(contact.id);
+        if let Some(lead) = attempt.map(|row| &row.lead) {
+            attributes.extend(lead.attributes.iter().cloned());
+            attributes.extend([
+                ("name".into(), lead.name.clone()),
+                ("reference".into(), lead.reference.clone()),
+            ]);
+        }
+        let spoken = |name: &Name| {
+            self.queue
+                .display_name_of_agent(contact.tenant, name)
+                .unwrap_or(name.as_str())
+                .to_owned()
+        };
+        attributes.extend([
+            (
+                CALLER.into(),
+                if contact.caller.is_withheld() { "" } else { contact.caller.expose() }.to_owned(),
+            ),
+            ("called".into(), contact.called.to_string()),
+            ("queue".into(), served.queue.to_string()),
+            (AGENT.into(), served.agent.as_ref().map(spoken).unwrap_or_default()),
+        ]);
+        let version = self.queue.form_named(contact.tenant, &form)?.version;
+        Some(Beginning { form, version, served, utc: self.utc_at(self.now()), attributes })
+    }
+
+    /// What flows and widgets know of a live contact's caller.
+    #[must_use]
+    pub fn attributes_of(&self, contact: ContactId) -> Answers {
+        let known =
+            self.visits().get(&contact).into_iter().flat_map(|visit| &visit.walk.known.attributes);
+        known.map(|(name, value)| (name, &value.0)).collect()
+    }
+
+    pub(crate) fn note_rating(
+        &mut self,
+        tenant: TenantId,
+        contact: ContactId,
+        served: Served,
+        rating: u8,
+    ) {
+        if self.header().machine_version >= FORMS_SINCE {
+            self.flag(tenant, contact, &served, Cause::Rating, |rules| {
+                rules.rating_max.is_some_and(|max| rating <= max)
+            });
+            self.note_opinion(tenant, contact, served, Verdict::Rating(rating));
+        }
+    }
+
+    fn flag_hold(&mut self, tenant: TenantId, contact: ContactId, served: &Served, lasted: Millis) {
+        self.flag(tenant, contact, served, Cause::Hold, |rules| {
+            rules.hold.is_some_and(|min| lasted >= min)
+        });
+    }
+
+    /// The leader opens the reviews, because only a history can tell whether the call has one already, and a recording.
+    fn flag(
+        &mut self,
+        tenant: TenantId,
+        contact: ContactId,
+        served: &Served,
+        cause: Cause,
+        applies: impl Fn(&Sampling) -> bool,
+    ) {
+        let Some(agent) = served.agent.clone() else { return };
+        let forms = self.queue.forms_of(tenant).filter(|(_, rules)| applies(&rules.sampling));
+        let forms = Vec::from_iter(forms.map(|(name, _)| name.clone()));
+        if !forms.is_empty() {
+            let mut key = Shelf::Flags.at(self.group, tenant, self.utc_at(self.now()));
+            key.extend(contact_bytes(contact).into_iter().chain([cause as u8]));
+            self.shelve(key, &Flag { contact, agent, cause, forms });
+        }
+    }
+}

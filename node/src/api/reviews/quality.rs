@@ -1,0 +1,194 @@
+//! `Reviews.Quality`: scores and callers' opinions, added up by week, team and agent (`docs/operating/quality.md`).
+
+use std::{collections::BTreeMap, ops::ControlFlow};
+
+use tandem_cluster::forms::{
+    WEEK_MS,
+    answers::{Opinion, Served, Verdict},
+    review::{Cause, Part, Review, ReviewState},
+    stored::Shelf,
+    week_of,
+};
+use tandem_form::{
+    form::Measure,
+    mean::{Sample, Votes},
+};
+use tandem_proto::api::v1 as api;
+use tandem_raft_store::Order;
+use tandem_routing::{name::Name, time::UtcMillis};
+use tonic::Status;
+
+use super::{
+    Eyes,
+    list::{each_review, keys_between},
+};
+use crate::{
+    api::{
+        Api,
+        forms::{CURRENT, shown::mean},
+        name_if_any,
+        read::View,
+        statistics::agent_figures_are_hidden,
+    },
+    cluster::storage::{Store, forms},
+};
+
+/// The weeks before the running one that are added up when no time is asked for.
+const USUAL_WEEKS: u64 = 12;
+
+#[derive(Default)]
+struct Sums {
+    random: Sample,
+    chosen: Sample,
+    rating: Sample,
+    csat: Votes,
+    nps: Votes,
+    fatal: u64,
+}
+
+#[derive(Default)]
+struct Groups {
+    all: Sums,
+    weeks: BTreeMap<UtcMillis, Sums>,
+    teams: BTreeMap<Name, Sums>,
+    agents: BTreeMap<Name, Sums>,
+    open: u64,
+    disputed: u64,
+}
+
+impl Sums {
+    fn shown(&self, name: &str, from: UtcMillis) -> api::QualitySums {
+        api::QualitySums {
+            name: name.to_owned(),
+            from_utc_ms: from.0,
+            random: self.random.mean().map(mean),
+            chosen: self.chosen.mean().map(mean),
+            rating: self.rating.mean().map(mean),
+            csat: self.csat.mean(Measure::Csat).map(mean),
+            nps: self.nps.mean(Measure::Nps).map(mean),
+            fatal: self.fatal,
+        }
+    }
+}
+
+impl Groups {
+    fn add(
+        &mut self,
+        utc: UtcMillis,
+        team: Option<&Name>,
+        agent: Option<&Name>,
+        add: impl Fn(&mut Sums),
+    ) {
+        add(&mut self.all);
+        add(self.weeks.entry(week_of(utc)).or_default());
+        for (group, name) in [(&mut self.teams, team), (&mut self.agents, agent)] {
+            if let Some(name) = name {
+                add(group.entry(name.clone()).or_default());
+            }
+        }
+    }
+
+    fn add_review(&mut self, review: &Review) {
+        self.open += u64::from(review.state == ReviewState::Open && !review.is_calibration());
+        self.disputed += u64::from(review.state == ReviewState::Disputed);
+        let (Some(score), part) = (review.score(), &review.opening.part) else { return };
+        self.add(part.began, part.team.as_ref(), Some(&part.agent), |sums| {
+            let sample = if review.opening.cause == Cause::Random {
+                &mut sums.random
+            } else {
+                &mut sums.chosen
+            };
+            sample.add(score.percent());
+            sums.fatal += u64::from(score.is_fatal);
+        });
+    }
+
+    fn add_opinion(&mut self, Opinion { served, utc, verdict }: &Opinion) {
+        self.add(*utc, served.team.as_ref(), served.agent.as_ref(), |sums| match *verdict {
+            Verdict::Rating(rating) => sums.rating.add(rating.into()),
+            Verdict::Csat(vote) => sums.csat.add(vote),
+            Verdict::Nps(vote) => sums.nps.add(vote),
+        });
+    }
+}
+
+impl Eyes {
+    fn has_opinion(
+        &self,
+        Opinion { served: Served { queue, agent, team }, utc, .. }: &Opinion,
+    ) -> bool {
+        self.agent.as_ref().is_none_or(|(own, hired)| agent.as_ref() == Some(own) && utc >= hired)
+            && self
+                .visible
+                .as_ref()
+                .is_none_or(|visible| visible.has_contact(&[queue], &[team.as_ref()]))
+    }
+}
+
+impl Api {
+    pub(super) async fn add_quality_up(
+        &self,
+        asked: api::QualityRequest,
+    ) -> Result<api::QualityReply, Status> {
+        let (agent, queue) =
+            (name_if_any("agent", &asked.agent)?, name_if_any("queue", &asked.queue)?);
+        let form = name_if_any("form", &asked.form)?;
+        let look = |view: View<'_>| {
+            Ok((self.eyes(view), view.machine.queue().hides_agent_figures(view.tenant)))
+        };
+        let (_, (eyes, hides)) = self.look(&asked.tenant, CURRENT, look).await?;
+        let agents_hidden = hides && eyes.agent.is_none();
+        if agents_hidden && agent.is_some() {
+            return Err(agent_figures_are_hidden());
+        }
+        let usual_from = week_of(self.core()?.utc()).0.saturating_sub(USUAL_WEEKS * WEEK_MS);
+        let from_utc_ms = if asked.from_utc_ms == 0 { usual_from } else { asked.from_utc_ms };
+        let read = move |store: &Store| {
+            let keys = |shelf| keys_between(shelf, eyes.tenant, from_utc_ms, asked.to_utc_ms);
+            let is_named = |of_agent: Option<&Name>, of_queue: &Name| {
+                agent.as_ref().is_none_or(|agent| of_agent == Some(agent))
+                    && queue.as_ref().is_none_or(|queue| of_queue == queue)
+            };
+            let is_wanted = |part: &Part| {
+                eyes.has_part(part)
+                    && is_named(Some(&part.agent), &part.queue)
+                    && form.as_ref().is_none_or(|form| part.form == *form)
+            };
+            let (mut groups, opinions) = (Groups::default(), keys(Shelf::Opinions));
+            each_review(store, &keys(Shelf::ReviewsByTime), is_wanted, |review| {
+                if eyes.relation_to(&review).is_some() {
+                    groups.add_review(&review);
+                }
+            })?;
+            forms::scan(
+                store,
+                (&opinions.start, &opinions.end),
+                Order::Rising,
+                |_, _, opinion: Opinion| {
+                    if eyes.has_opinion(&opinion)
+                        && is_named(opinion.served.agent.as_ref(), &opinion.served.queue)
+                    {
+                        groups.add_opinion(&opinion);
+                    }
+                    Ok(ControlFlow::Continue(()))
+                },
+            )?;
+            Ok(groups)
+        };
+        let (groups, incomplete) = self.read_history(read).await?;
+        let from = UtcMillis(from_utc_ms);
+        let named = |all: &BTreeMap<Name, Sums>| {
+            all.iter().map(|(name, sums)| sums.shown(name.as_str(), from)).collect()
+        };
+        Ok(api::QualityReply {
+            all: Some(groups.all.shown("", from)),
+            weeks: groups.weeks.iter().map(|(week, sums)| sums.shown("", *week)).collect(),
+            teams: named(&groups.teams),
+            agents: if agents_hidden { Vec::new() } else { named(&groups.agents) },
+            agents_hidden,
+            open: groups.open,
+            disputed: groups.disputed,
+            incomplete,
+        })
+    }
+}

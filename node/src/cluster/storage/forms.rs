@@ -1,0 +1,179 @@
+//! Reads the rows of forms from this node's history, and erases callers in them (`tandem_cluster::forms::stored`).
+//!
+//! All but [`drop_orphans`] blocks on the disk.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+    sync::Arc,
+};
+
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use tandem_cluster::{
+    forms::{
+        answers::{Fact, Fillings},
+        review::{Change, Noted, Review, ReviewId},
+        stored::{self, Shelf, end_of},
+    },
+    ids::{ContactId, TenantId},
+};
+use tandem_raft_store::{Order, Row, StoreError};
+use tandem_routing::{
+    name::Name,
+    settings::form::{FormRules, FormVersion},
+    time::{ClusterTime, UtcMillis},
+};
+
+use super::{GROUP, Store, first_in, read_aside, row_at};
+use crate::cluster::consensus::Core;
+
+/// Hands out the rows of a range that this program can read, until `each` has enough or fails.
+pub(crate) fn scan<T: DeserializeOwned>(
+    store: &Store,
+    (from, to): (&[u8], &[u8]),
+    order: Order,
+    mut each: impl FnMut(&[u8], ClusterTime, T) -> Result<ControlFlow<()>, StoreError>,
+) -> Result<(), StoreError> {
+    let mut failure = None;
+    if from < to {
+        store.history_scan((from, to), order, |key, value| {
+            let Some((written, row)) = stored::read(value) else {
+                return ControlFlow::Continue(());
+            };
+            each(key, written, row).unwrap_or_else(|error| {
+                failure = Some(error);
+                ControlFlow::Break(())
+            })
+        })?;
+    }
+    failure.map_or(Ok(()), Err)
+}
+
+/// All rows whose keys begin with a prefix.
+fn under<T: DeserializeOwned>(
+    store: &Store,
+    prefix: &[u8],
+) -> Result<Vec<(Vec<u8>, ClusterTime, T)>, StoreError> {
+    let mut rows = Vec::new();
+    scan(store, (prefix, &end_of(prefix)), Order::Rising, |key, written, row| {
+        rows.push((key.to_vec(), written, row));
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(rows)
+}
+
+pub(crate) fn fillings(store: &Store, contact: ContactId) -> Result<Fillings, StoreError> {
+    Ok(Fillings::of(
+        under(store, &Shelf::Answers.of_contact(contact))?.into_iter().map(|(.., fact)| fact),
+    ))
+}
+
+pub(crate) fn review(store: &Store, id: ReviewId) -> Result<Option<Review>, StoreError> {
+    Ok(Review::of(id, under(store, &Shelf::review(id))?.into_iter().map(|(.., noted)| noted)))
+}
+
+/// When a contact began, if it has a review.
+pub(crate) fn began_of_reviews(
+    store: &Store,
+    contact: ContactId,
+) -> Result<Option<UtcMillis>, StoreError> {
+    let mut changes = under::<Noted>(store, &Shelf::Reviews.of_contact(contact))?.into_iter();
+    Ok(changes.find_map(|(.., noted)| {
+        if let Change::Opened(opening) = noted.change { Some(opening.part.began) } else { None }
+    }))
+}
+
+/// The versions of forms that one request has read.
+#[derive(Debug, Default)]
+pub(crate) struct Versions(Mutex<BTreeMap<Vec<u8>, Option<Arc<FormRules>>>>);
+
+impl Versions {
+    pub(crate) fn get(
+        &self,
+        store: &Store,
+        tenant: TenantId,
+        form: &Name,
+        version: FormVersion,
+    ) -> Result<Option<Arc<FormRules>>, StoreError> {
+        let key = Shelf::version(GROUP, tenant, form, version);
+        if let Some(known) = self.0.lock().get(&key) {
+            return Ok(known.clone());
+        }
+        let rules =
+            row_at(store, &key, stored::read)?.map(|(_, values)| Arc::new(FormRules::of(values)));
+        self.0.lock().insert(key, rules.clone());
+        Ok(rules)
+    }
+
+    /// The answers of a contact that count, by `FORM.FIELD`.
+    pub(crate) fn answers_of(
+        &self,
+        store: &Store,
+        tenant: TenantId,
+        contact: ContactId,
+    ) -> Result<BTreeMap<String, String>, StoreError> {
+        let mut all = BTreeMap::new();
+        for filling in fillings(store, contact)?.all {
+            if let Some(rules) = self.get(store, tenant, &filling.form, filling.version)? {
+                let answers = rules.form.fill(&filling.answers, &filling.attributes).answers();
+                all.extend(
+                    answers
+                        .0
+                        .into_iter()
+                        .map(|(field, answer)| (format!("{}.{field}", filling.form), answer)),
+                );
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// The answers and reviews of these contacts, as an erasure leaves them.
+pub(super) fn erased(
+    store: &Store,
+    contacts: &BTreeSet<ContactId>,
+) -> Result<Vec<Row>, StoreError> {
+    let mut rows = Vec::new();
+    for contact in contacts {
+        let facts = under::<Fact>(store, &Shelf::Answers.of_contact(*contact))?;
+        if let Some(last) = facts.iter().map(|(_, written, _)| *written).max() {
+            rows.push((Fact::key_of_erasure(*contact), stored::value(last, &Fact::Erased)));
+        }
+        for (key, written, mut fact) in facts {
+            fact.erase();
+            rows.push((key, stored::value(written, &fact)));
+        }
+        for (key, written, mut noted) in
+            under::<Noted>(store, &Shelf::Reviews.of_contact(*contact))?
+        {
+            noted.change.erase();
+            rows.push((key, stored::value(written, &noted)));
+        }
+    }
+    Ok(rows)
+}
+
+/// Deletes the versions and articles of tenants that were removed. All other rows expire by their age.
+pub(super) async fn drop_orphans(core: &Core) -> Result<(), StoreError> {
+    for shelf in [Shelf::Versions, Shelf::Articles] {
+        let mut from = shelf.prefix(GROUP);
+        loop {
+            let (start, end) = (from.clone(), end_of(&shelf.prefix(GROUP)));
+            let read = move |key: &[u8], value: &[u8]| {
+                shelf.tenant_in(GROUP, key).zip(stored::time_of(value))
+            };
+            let next = read_aside(&core.store, move |store| first_in(store, (&start, &end), read));
+            let Some((tenant, written)) = next.await? else { break };
+            // A row that has come from another node may be ahead of this replica.
+            let is_gone = core
+                .store
+                .read(|replica, _| written < replica.0.now() && !replica.0.has_tenant(tenant));
+            from = end_of(&shelf.of_tenant(GROUP, tenant));
+            if is_gone {
+                core.store.history_remove(shelf.of_tenant(GROUP, tenant), from.clone()).await?;
+            }
+        }
+    }
+    Ok(())
+}
