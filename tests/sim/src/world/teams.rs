@@ -86,11 +86,14 @@ impl Judge {
     ) -> BTreeMap<String, u64> {
         let [from, to] =
             [0, u64::MAX].map(|at| Place::first(subject, Grain::Quarter, UtcMillis(at)).key(GROUP));
-        let (_, open) = machine.open_blocks(subject, machine.now()).expect("the clock is set");
+        let (place, open) = machine.open_blocks(subject, machine.now()).expect("the clock is set");
+        // A corrected clock may have returned to a stored interval. Its open blocks then replace the stored ones, as in reports.
+        let open_key = place.key(GROUP);
         let mut times = BTreeMap::<String, u64>::new();
         for block in self
             .blocks
             .range(from..to)
+            .filter(|(key, _)| !key.starts_with(&open_key))
             .map(|(_, block)| block)
             .chain(open.iter().map(|(_, block)| block))
         {
