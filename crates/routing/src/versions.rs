@@ -172,6 +172,8 @@ pub const MERGED_CALLERS_SINCE: u16 = 26;
 pub const RETURNED_TEAMS_SINCE: u16 = 26;
 /// Imported history, marks, shifts and a queue's targets for staffing. The log notes when a site was down.
 pub const PLANNING_SINCE: u16 = 27;
+/// Time that is noted for a former team moves to the interval in which a corrected clock counts it.
+pub const MOVED_NOTES_SINCE: u16 = 28;
 /// Campaigns, with their leads and attempts. An agent's SIP phone can be asked to answer by itself.
 pub const CAMPAIGNS_SINCE: u16 = 28;
 /// Forms: scripts and their answers, articles, scorecards and their reviews, and surveys.

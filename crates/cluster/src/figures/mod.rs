@@ -17,7 +17,7 @@ use tandem_routing::{
     name::Name,
     table::{Row, RowChange, Was},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::HISTORY_SINCE,
+    versions::{HISTORY_SINCE, MOVED_NOTES_SINCE},
 };
 
 use self::block::{BreakSums, Grain, Place, Subject};
@@ -94,6 +94,15 @@ impl Machine {
         // A restored cluster has no clock for a moment.
         let Some(begins) = by_clock.or(before.map(|open| open.begins)) else { return };
         let backlog = before.map_or(Some((ClusterTime(0), running)), |open| open.backlog);
+        let shifted = before.filter(|open| open.start.0.abs_diff(running.0) < INTERVAL_OFF_MS);
+        let moves_notes = self.header().machine_version >= MOVED_NOTES_SINCE;
+        if moves_notes
+            && let Some(open) = shifted
+            && open.begins == begins
+        {
+            self.move_notes(open.start);
+            self.queue.move_shared_breaks(open.start);
+        }
         let mut over = before.map(|open| (open.start, open.begins));
         while let Some((start, begins)) = over {
             // Without a leader, whole quarters pass without an entry.
@@ -102,9 +111,7 @@ impl Machine {
             self.write_quarter(start, begins, if is_last { running } else { next });
             over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
         }
-        if let Some(open) = before
-            && open.start.0.abs_diff(running.0) < INTERVAL_OFF_MS
-        {
+        if !moves_notes && let Some(open) = shifted {
             self.carry_teams_over(open.start);
         }
         self.drop_old_team_intervals();

@@ -127,8 +127,37 @@ impl Machine {
         }
     }
 
-    /// A corrected clock has moved the beginning of the running interval, which was `before`. The new interval counts what
-    /// agents are still doing whole again, so it must leave out the part that is noted for their former teams.
+    /// A corrected clock has moved the beginning of the running quarter, which was `before`. The new interval counts what
+    /// agents are still doing, so the part of that which is noted for their former teams moves there too. If it stayed, it
+    /// would be taken from their present team again when the clock returns.
+    ///
+    /// The interval before must be written after this.
+    pub(super) fn move_notes(&mut self, before: ClusterTime) {
+        let (start, now) = (self.queue.interval(), self.now());
+        let rows = self.team_intervals.iter_from(&(before, AgentId(0), String::new()));
+        for row in rows.take_while(|row| row.sums.start == before).cloned().collect::<Vec<_>>() {
+            let agent = row.sums.agent;
+            let mut surplus = AgentInterval::default();
+            self.noted(agent, before).for_each(|note| surplus.add(&note.sums));
+            surplus.subtract(&self.done_in(agent, before, before));
+            // Both intervals are reported together, so it does not matter which team's note gives the surplus up.
+            let moved = least(least(row.sums, &surplus), &self.not_yet_noted(agent, start, now));
+            if moved.is_empty() {
+                continue;
+            }
+            let mut rest = row.clone();
+            rest.sums.subtract(&moved);
+            if rest.sums.is_empty() {
+                self.team_intervals.remove(&row.key());
+            } else {
+                self.team_intervals.insert(rest);
+            }
+            self.note_for_team(Member::read(&row.member), AgentInterval { start, ..moved });
+        }
+    }
+
+    /// What older machine versions do in place of [`Self::move_notes`]: the notes stay, and the new interval leaves their
+    /// time out.
     pub(super) fn carry_teams_over(&mut self, before: ClusterTime) {
         if self.header().machine_version < BREAK_REASONS_SINCE {
             return;
@@ -226,4 +255,12 @@ impl Machine {
         }
         self.team_intervals.commit();
     }
+}
+
+/// The lesser of each figure, with the start, the agent and the tenant of `sums`.
+fn least(mut sums: AgentInterval, limit: &AgentInterval) -> AgentInterval {
+    let mut excess = sums;
+    excess.subtract(limit);
+    sums.subtract(&excess);
+    sums
 }

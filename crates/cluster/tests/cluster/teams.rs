@@ -51,17 +51,18 @@ impl Center {
         outcome
     }
 
-    /// The time that each member has spent at work, by the stored figures.
-    fn at_work_ms(&self) -> BTreeMap<String, u64> {
+    /// A time of amy's in each team in which she has any, by the stored figures.
+    fn agent_times_ms(&self, time_ms: fn(&AgentInterval) -> u64) -> BTreeMap<String, u64> {
         let [from, to] = [0, u64::MAX]
             .map(|at| Place::first(Subject::Agent, Grain::Quarter, UtcMillis(at)).key(GROUP));
         let mut found = BTreeMap::new();
         for (_, block) in self.history.range(from..to) {
             let add = |_, member: &str, sums: &AgentInterval| {
-                *found.entry(member.to_owned()).or_default() += sums.available.0 + sums.not_ready.0;
+                *found.entry(member.to_owned()).or_default() += time_ms(sums);
             };
             block::read(block, |_, member| member.starts_with("amy"), add).unwrap();
         }
+        found.retain(|_, time_ms| *time_ms > 0);
         found
     }
 
@@ -124,8 +125,60 @@ fn time_stays_with_the_team_of_its_moment() {
         center.sim.time += Grain::Quarter.ms();
         center.propose(Command::ExpireDue).unwrap();
     }
-    assert_eq!(center.at_work_ms(), wanted);
+    assert_eq!(center.agent_times_ms(|sums| sums.available.0 + sums.not_ready.0), wanted);
     assert_eq!(center.breaks_ms(), wanted_breaks);
+}
+
+// Goal: the same while the clock is corrected back and forth, so that the quarter returns to beginnings that it had before.
+#[test]
+fn time_stays_with_its_team_when_the_clock_returns() {
+    let mut dice = tandem_seed::Dice::new(tandem_seed::seed());
+    for _ in 0..20 {
+        let mut center = Center::new();
+        let began = center.sim.time;
+        let set_readiness = |to| {
+            Command::Queue(QueueCommand::SetReadiness { tenant: TENANT, agent: name("amy"), to })
+        };
+        // All breaks lie well within the second quarter, so that no correction cuts a part off.
+        center.sim.time += Grain::Quarter.ms() + 10_000;
+        center.propose(Command::ExpireDue).unwrap();
+        let (mut team, mut reason) = ("north", None);
+        let (mut wanted, mut wanted_breaks) = (BTreeMap::new(), BTreeMap::new());
+        for _ in 0..60 {
+            let passed_ms = dice.range(1..10_000);
+            center.sim.time += passed_ms;
+            if let Some(reason) = reason {
+                *wanted.entry(format!("amy/{team}")).or_default() += passed_ms;
+                *wanted_breaks.entry(format!("{reason}/amy/{team}")).or_default() += passed_ms;
+            }
+            let command = match dice.range(0..8) {
+                0 => {
+                    reason = None;
+                    set_readiness(Readiness::Ready)
+                }
+                drawn @ (1 | 2) => {
+                    let code = if drawn == 1 { "lunch" } else { "training" };
+                    reason = Some(code);
+                    set_readiness(Readiness::NotReady(Some(name(code))))
+                }
+                drawn @ (3 | 4) => {
+                    team = if drawn == 3 { "north" } else { "south" };
+                    set(Kind::Agent, "amy", "team", team)
+                }
+                _ => {
+                    let utc_ms = START_MS + center.sim.time - began + dice.range(0..3) * 1_000;
+                    Command::Queue(QueueCommand::AnchorWall { utc: UtcMillis(utc_ms) })
+                }
+            };
+            center.propose(command).unwrap();
+        }
+        assert_eq!(center.sim.reloaded().digest(), center.sim.digest());
+        center.propose(set_readiness(Readiness::Ready)).unwrap();
+        center.sim.time += Grain::Quarter.ms();
+        center.propose(Command::ExpireDue).unwrap();
+        assert_eq!(center.agent_times_ms(|sums| sums.not_ready.0), wanted);
+        assert_eq!(center.breaks_ms(), wanted_breaks);
+    }
 }
 
 // Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.

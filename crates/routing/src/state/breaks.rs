@@ -60,8 +60,32 @@ impl State {
         times
     }
 
-    /// A corrected clock has moved the beginning of the running interval, which was `before`. The new interval counts a
-    /// running break whole again, so it must leave out what the one before could not.
+    /// A corrected clock has moved the beginning of the running quarter, which was `before`. The new interval counts the
+    /// running breaks, so the part of them that belongs to other teams moves there too.
+    ///
+    /// That part moves even if earlier breaks could make up for it. Otherwise an interval that is written again could shrink
+    /// to nothing, and its stored block would not be replaced.
+    pub fn move_shared_breaks(&mut self, before: ClusterTime) {
+        let (start, now) = (self.interval(), self.counters.now);
+        let (running, counted) = (self.running_breaks(start, now), self.breaks_in(start, now));
+        let rows = self.break_intervals.iter_from(&(before, TenantId(0), String::new()));
+        for row in rows.take_while(|row| row.start == before).cloned().collect::<Vec<_>>() {
+            let key = (row.tenant, row.name.clone());
+            let [running, counted] =
+                [&running, &counted].map(|times| times.get(&key).copied().unwrap_or_default());
+            // A break may have ended in the very entry that has corrected the clock.
+            let uncovered = Millis(row.in_other_teams.0.saturating_sub(row.time.0));
+            let moved = row.in_other_teams.min(running).max(uncovered.min(counted));
+            if moved > Millis(0) {
+                self.break_intervals.update(&row.key(), |row| row.in_other_teams.0 -= moved.0);
+                self.update_break(row.tenant, row.name, |row| row.in_other_teams += moved);
+            }
+        }
+        self.break_intervals.commit();
+    }
+
+    /// What older machine versions do in place of [`Self::move_shared_breaks`]: the new interval leaves out what the one
+    /// before could not, and that one is not changed.
     pub fn carry_breaks_over(&mut self, before: ClusterTime) {
         let running = self.running_breaks(before, self.interval());
         let rows = self.break_intervals.iter_from(&(before, TenantId(0), String::new()));
