@@ -81,6 +81,7 @@ const KEPT: &[(&str, &str)] = &[
         "held-before-the-answer-commits",
         include_str!("../plans/held-before-the-answer-commits.json"),
     ),
+    ("lead-dialled-without-a-lease", include_str!("../plans/lead-dialled-without-a-lease.json")),
 ];
 
 /// A seed of the plain plans. Higher seeds add other features, so all runs must stay below those.
