@@ -24,6 +24,7 @@ macro_rules! clients {
 clients! {
     agents_client::AgentsClient,
     alerts_client::AlertsClient,
+    articles_client::ArticlesClient,
     audit_client::AuditClient,
     calendars_client::CalendarsClient,
     callers_client::CallersClient,
@@ -35,6 +36,7 @@ clients! {
     dialling_client::DiallingClient,
     drills_client::DrillsClient,
     flows_client::FlowsClient,
+    forms_client::FormsClient,
     hosts_client::HostsClient,
     mail_client::MailClient,
     phones_client::PhonesClient,
@@ -43,6 +45,7 @@ clients! {
     queues_client::QueuesClient,
     rebalance_client::RebalanceClient,
     recordings_client::RecordingsClient,
+    reviews_client::ReviewsClient,
     saved_reports_client::SavedReportsClient,
     sessions_client::SessionsClient,
     settings_client::SettingsClient,

@@ -16,6 +16,7 @@ use super::{
     CliError, Connection,
     connect::{Session, block_on},
     failure::Failed,
+    flow::pairs,
     output::{self, Form, duration},
     queue_log,
 };
@@ -59,7 +60,7 @@ pub(super) struct Arguments {
     /// For all kinds, see "Events" in the manual.
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
     kind: Vec<String>,
-    /// Whether to print callers' numbers in full [default: shown for queue_log, otherwise hidden].
+    /// Whether to print callers' numbers in full, and their answers to forms [default: shown for queue_log, otherwise hidden].
     #[arg(long, value_enum)]
     callers: Option<Callers>,
     #[command(flatten)]
@@ -355,6 +356,7 @@ fn json(event: &Event) -> Value {
             || !(value.is_null()
                 || value.as_u64() == Some(0)
                 || value.as_str() == Some("")
+                || value.as_object().is_some_and(serde_json::Map::is_empty)
                 || value.as_array().is_some_and(Vec::is_empty))
     });
     Value::Object(fields)
@@ -374,12 +376,12 @@ pub(super) fn line(event: &Event) -> String {
 /// What an event says besides its time and kind.
 pub(super) fn details(event: &Event) -> String {
     let mut words = Vec::new();
-    for text in [&event.contact, &event.queue, &event.agent, &event.site] {
+    for text in [&event.contact, &event.review, &event.queue, &event.agent, &event.site] {
         words.extend((!text.is_empty()).then(|| text.clone()));
     }
     for (what, to) in [
         ("flow", &event.flow),
-        ("step", &event.step),
+        (if event.kind == "answers-saved" { "page" } else { "step" }, &event.step),
         ("to", &event.to_agent),
         (if event.to_agent.is_empty() { "to" } else { "for" }, &event.to_queue),
         ("to", &event.to_site),
@@ -396,6 +398,8 @@ pub(super) fn details(event: &Event) -> String {
         "announcement" => "with prompt",
         "attempt-ended" => "of campaign",
         "alert-fired" | "alert-ended" => "by rule",
+        "answers-saved" => "of form",
+        "review-changed" => "by scorecard",
         _ => &event.thing,
     };
     words.extend((event.lead > 0).then(|| format!("for lead {}", event.lead)));
@@ -418,6 +422,9 @@ pub(super) fn details(event: &Event) -> String {
     words.extend((!event.outcome.is_empty()).then(|| format!("outcome {}", event.outcome)));
     words.extend((event.rating > 0).then(|| format!("rating {}", event.rating)));
     words.extend((event.plan > 0).then(|| format!("plan {}", event.plan)));
+    words.extend(
+        (!event.answers.is_empty()).then(|| format!("with {}", pairs(event.answers.iter()))),
+    );
     output::printable(&words.join(" "))
 }
 

@@ -34,6 +34,7 @@ mod explain;
 mod failure;
 mod flow;
 mod flow_stats;
+mod forms;
 mod grant;
 mod host;
 mod joining;
@@ -146,6 +147,17 @@ enum Command {
     Team(team::Arguments),
     /// Call lists of leads: with a preview, progressively, predictively, or without agents.
     Campaign(campaign::Arguments),
+    /// Show, test and remove scripts, scorecards and surveys, and read their answers.
+    Form(forms::form::Arguments),
+    /// Manage the articles that agents search at the desk.
+    Article(forms::article::Arguments),
+    /// Score agents' calls by a scorecard, and settle disputes.
+    Review(forms::review::Arguments),
+    /// Show scores and callers' ratings by week, team and agent. Without --from, it begins twelve weeks ago.
+    #[command(
+        after_help = "Examples:\n  tandem quality\n  tandem quality --team paris --from 2027-01-01\n  tandem quality --agent amy --form service"
+    )]
+    Quality(forms::quality::Arguments),
     /// Let the visitors of a site call a number from their browser.
     Widget(widget::Arguments),
     /// Manage shared phones and who sits at them.
@@ -377,6 +389,10 @@ pub fn run(arguments: Arguments) -> u8 {
         Command::Stats(arguments) => stats::run(arguments),
         Command::Events(arguments) => events::run(arguments),
         Command::Campaign(arguments) => campaign::run(arguments),
+        Command::Form(arguments) => forms::form::run(arguments),
+        Command::Article(arguments) => forms::article::run(arguments),
+        Command::Review(arguments) => forms::review::run(arguments),
+        Command::Quality(arguments) => forms::quality::run(arguments),
         Command::Team(arguments) => team::run(arguments),
         Command::Widget(arguments) => widget::run(arguments),
         Command::Alert(arguments) => alert::run(arguments),

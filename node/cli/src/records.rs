@@ -14,6 +14,7 @@ use tandem_proto::api::v1 as api;
 use super::{
     CliError, Form, Reading,
     connect::Session,
+    flow::pairs,
     moments::{self, utc_ms},
     output::{self, duration, or_dash},
     stats_cells::seconds,
@@ -96,7 +97,7 @@ pub(super) struct Search {
     /// Only this caller's contacts. This needs the right caller-numbers, and is audited.
     #[arg(long, value_name = "NUMBER")]
     caller: Option<String>,
-    /// Show whole numbers and notes. This needs the right caller-numbers, and is audited.
+    /// Show whole numbers, notes and the answers to forms. This needs the right caller-numbers, and is audited.
     #[arg(long)]
     show_numbers: bool,
     /// Search the contacts of all tenants.
@@ -337,19 +338,28 @@ fn table(reply: &api::SearchContactsReply) -> String {
                 format!("{}, {}", row.direction, row.result)
             },
             or_dash(&row.outcome),
-            row.note.clone(),
+            [row.note.clone(), pairs(row.answers.iter())].join(" ").trim().to_owned(),
         ]
     });
+    let has_answers = reply.records.iter().any(|row| !row.answers.is_empty());
     output::table_without_empty_end(
         [
-            "contact", "began", "caller", "queues", "agents", "waited", "talked", "end", "outcome",
-            "note",
+            "contact",
+            "began",
+            "caller",
+            "queues",
+            "agents",
+            "waited",
+            "talked",
+            "end",
+            "outcome",
+            if has_answers { "note and answers" } else { "note" },
         ],
         rows,
     )
 }
 
-const COLUMNS: [&str; 21] = [
+const COLUMNS: [&str; 22] = [
     "contact",
     "tenant",
     "began",
@@ -371,9 +381,10 @@ const COLUMNS: [&str; 21] = [
     "placed_by",
     "began_utc",
     "ended_utc",
+    "answers",
 ];
 
-fn cells(row: api::ContactRecord) -> [String; 21] {
+fn cells(row: api::ContactRecord) -> [String; 22] {
     [
         row.id,
         row.tenant,
@@ -396,5 +407,6 @@ fn cells(row: api::ContactRecord) -> [String; 21] {
         row.placed_by,
         moments::in_utc(row.began_utc_ms),
         moments::in_utc(row.ended_utc_ms),
+        pairs(row.answers.iter()),
     ]
 }
