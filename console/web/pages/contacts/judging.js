@@ -80,7 +80,7 @@ function Reviews({ contact, agents }) {
         reviews.length > 0 &&
         html`<ul class="list">${reviews.map(
           (review) => html`<li class="row" key=${review.id}>
-            <span class="grow"><a href=${address("reviews", { id: review.id })}>${t.reviews.of(agentName(review.agent))}</a> <span class="muted">${causeText(review)}</span></span>
+            <span class="grow"><a class="strong" href=${address("reviews", { id: review.id })}>${t.reviews.of(agentName(review.agent))}</a> <span class="muted">${causeText(review)}</span></span>
             ${review.score && scoreView(review.score)}${stateBadge(review)}
           </li>`,
         )}</ul>`

@@ -155,7 +155,7 @@ function Desk({ agent }) {
   const isLive = (/** @type {string} */ id) => desk?.contacts.some(({ contact }) => contact?.id === id) ?? false;
   const touched = useRef(/** @type {Map<string, "typed" | "saved">} */ (new Map())).current;
   for (const one of desk?.contacts ?? []) {
-    if (one.contact?.state !== "connected") continue;
+    if (one.contact?.state !== "connected" || one.review) continue;
     if (!open.has(one.contact.id)) for (const id of open.keys()) if (!isLive(id) && !touched.has(id)) open.delete(id);
     open.set(one.contact.id, one);
   }

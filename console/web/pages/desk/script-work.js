@@ -108,7 +108,7 @@ export class ScriptWork extends Store {
 
   /**
    * @param {"leading" | "left"} role Who has handed the contact on stays with their script, whatever the next queue has.
-   * @param {AbortSignal} signal
+   * @param {AbortSignal} [signal]
    */
   async open(role, signal) {
     const serial = this.#serial;
@@ -194,7 +194,11 @@ export class ScriptWork extends Store {
   turn(page) {
     return this.#inTurn(async () => {
       this.keep({ page });
-      const { notice } = await this.#save(page, this.typedOn(page), "NEXT");
+      const { notice } = await this.#save(page, this.typedOn(page), "NEXT").catch(async (error) => {
+        // A colleague has changed an earlier answer, and the way no longer leads to this page.
+        if (failureOf(error).code === "failed_precondition") await this.open("left");
+        throw error;
+      });
       if (Object.keys(this.typedOn(page)).length === 0) this.move(page, 1);
       return notice;
     });
@@ -216,7 +220,7 @@ export class ScriptWork extends Store {
       for (const { name } of this.script?.pages ?? []) {
         const typed = this.typedOn(name);
         if (Object.keys(typed).length === 0) continue;
-        // One unfit answer would have the whole page refused.
+        // The node leaves an unfit answer out, so that one must go on counting as not saved.
         const unfit = (await this.judge(name, typed))?.fields.filter(({ answer, fault }) => answer && fault) ?? [];
         const fit = Object.entries(typed).filter(([field]) => !unfit.some((one) => one.name === field));
         if (fit.length > 0) await this.#save(name, Object.fromEntries(fit), "STAY");

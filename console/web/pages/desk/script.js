@@ -22,7 +22,11 @@ import { t } from "../../texts.js";
 function collecting(flow, contact) {
   if (contact?.channel !== "voice") return html`<p class="hint">${t.scripts.noCallToCollect}</p>`;
   if (contact.oversight?.collecting) return notice(t.scripts.collecting);
-  const run = () => change("Conversations.Collect", { id: contact.id, flow, tenant: tenant() });
+  const run = () => {
+    // The button is gone while the caller types, and the keyboard stays in the script.
+    focusFirst(document.activeElement?.closest(".script")?.querySelector(".filled"));
+    return change("Conversations.Collect", { id: contact.id, flow, tenant: tenant() });
+  };
   return html`<p class="row">${action(t.scripts.collect, run)}</p>`;
 }
 

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { failureOf } from "../../lib/api.js";
 import { button } from "../../lib/controls.js";
-import { word } from "../../lib/format.js";
+import { timeOfDay, word } from "../../lib/format.js";
 import { useReading } from "../../lib/reading.js";
 import { tenant } from "../../lib/route.js";
 import { keepUnsaved, may, ownAgent, seesNumbers, unsaved } from "../../lib/session.js";
@@ -101,7 +101,7 @@ export function useScripts(desk, agent) {
   };
   for (const { id, caller, channel } of led) {
     if (listed.some((one) => one.id === id)) continue;
-    listed.unshift({ id, whose: caller || word(channel) });
+    listed.unshift({ id, whose: `${word(channel)} ${caller} · ${timeOfDay(Date.now())}` });
     keepUnsaved(key, { listed });
     const left = listed.filter((one) => !liveOne(one.id) && !workOf(one.id).hasTyped);
     for (const old of left.slice(LEFT_MAX)) remove(old.id);

@@ -10,7 +10,7 @@ import { address, ask, replace, tenant } from "../../lib/route.js";
 import { may } from "../../lib/session.js";
 import { badge, card, html, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { jsonOf, purposeOf } from "./model.js";
+import { faultOf, jsonOf, purposeOf } from "./model.js";
 import { Outline } from "./outline.js";
 import { Preview, useTrial } from "./preview.js";
 import { SampleSettings } from "./settings.js";
@@ -40,6 +40,17 @@ function placeOf(source, flaw) {
   const page = source.page?.findIndex(({ name }) => name === flaw.page) ?? -1;
   const field = source.page?.[page]?.field?.findIndex(({ name }) => name === flaw.field) ?? -1;
   return page < 0 ? undefined : { page, field: field < 0 ? undefined : field };
+}
+
+/**
+ * A flaw, with the title by which people know its page or its question.
+ * @param {Source} source
+ * @param {FormFlaw} flaw
+ */
+function flawText(source, flaw) {
+  const page = source.page?.find(({ name }) => name === flaw.page);
+  const title = flaw.field ? page?.field?.find(({ name }) => name === flaw.field)?.label : page?.title;
+  return sentence(title ? `${t.advice.setting(title)}: ${faultOf(flaw)}` : flaw.text);
 }
 
 /**
@@ -103,7 +114,7 @@ export function Editor({ form, purpose, taken }) {
     const [flaw] = (await call("Forms.Test", request)).flaws;
     if (flaw) {
       select(placeOf(source, flaw));
-      throw new Error(t.flow.notPublished(flaw.text));
+      throw new Error(t.flow.notPublished(flawText(source, flaw)));
     }
     const { name } = await change("Forms.Put", { ...request, replaces: shown.of });
     Object.assign(history, { undos: [], redos: [] });
@@ -131,7 +142,7 @@ export function Editor({ form, purpose, taken }) {
     </span>`;
   const ofFlaw = (/** @type {FormFlaw} */ flaw) => {
     const place = placeOf(source, flaw);
-    return html`<p>${sentence(flaw.text)} ${place && html`<button type="button" class="link" onClick=${() => select(place)}>${t.forms.showFlaw}</button>`}</p>`;
+    return html`<p>${flawText(source, flaw)} ${place && html`<button type="button" class="link" onClick=${() => select(place)}>${t.forms.showFlaw}</button>`}</p>`;
   };
   const keepDraft = button(t.forms.keepDraft, () => setEdit({ source, of: form?.version ?? "" }), "small");
   const named = html`<fieldset class="form" disabled=${!mayEdit}>

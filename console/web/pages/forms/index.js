@@ -33,7 +33,7 @@ function ofPurpose(purpose, forms) {
       title: t.forms.titleField,
       kind: "wide",
       cell: (form) =>
-        html`<a href=${address("forms", { name: form.name })}>${formTitle(form)}</a> <span class="muted">${form.title && form.name}</span> ${mark(`form ${form.name}`)}`,
+        html`<a class="strong" href=${address("forms", { name: form.name })}>${formTitle(form)}</a> <span class="muted">${form.title && form.name}</span> ${mark(`form ${form.name}`)}`,
     },
     hasReport && { title: t.forms.usedBy, cell: (form) => form.users.join(", ") || NONE },
     { title: t.forms.pages, kind: "number", cell: (form) => count(form.pages) },

@@ -70,6 +70,12 @@ export const fieldNames = (source) => source.page?.flatMap((page) => page.field?
 /** @param {Source} source */
 export const pageNames = (source) => source.page?.map(({ name }) => name) ?? [];
 
+/**
+ * What a flaw says after the names of its page and its field.
+ * @param {{ text: string }} flaw
+ */
+export const faultOf = ({ text }) => text.replace(/^page \S+(, field \S+)?: /, "");
+
 /** @param {string[] | undefined} lines */
 export const filledLines = (lines) => lines?.map((line) => line.trim()).filter(Boolean) ?? [];
 
@@ -85,7 +91,7 @@ export const jsonOf = (source) =>
 
 /** @param {string} text */
 const slug = (text) =>
-  nameFrom(text)
+  nameFrom(text.replace(/['’]/g, ""))
     .replace(/[.+]/g, "")
     .replace(/^[^a-z]+/, "")
     .slice(0, NAME_LENGTH_MAX)

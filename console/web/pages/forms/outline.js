@@ -1,11 +1,22 @@
 // A form's pages and questions in their order. The selected one opens, with its settings and its flaws.
 
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { sentence } from "../../lib/advice.js";
 import { button } from "../../lib/controls.js";
 import { html } from "../../lib/ui.js";
 import { t } from "../../texts.js";
-import { fieldNames, followsTitle, kindOf, moved, nameFor, newField, pageNames, purposeOf, withPage } from "./model.js";
+import {
+  faultOf,
+  fieldNames,
+  followsTitle,
+  kindOf,
+  moved,
+  nameFor,
+  newField,
+  pageNames,
+  purposeOf,
+  withPage,
+} from "./model.js";
 import { FieldSettings, PageSettings } from "./settings.js";
 
 /** @import { FormFlaw } from "../../../api" */
@@ -48,7 +59,7 @@ export function Outline({ source, published, flaws, selected, select, put }) {
   const own = useRef(/** @type {HTMLElement | null} */ (null));
   // A button that has added, moved or removed something is gone or elsewhere, so the focus is given a new place.
   const focused = useRef("");
-  useEffect(() => {
+  useLayoutEffect(() => {
     const target = focused.current && own.current?.querySelector(focused.current);
     focused.current = "";
     if (target instanceof HTMLElement) target.focus();
@@ -88,7 +99,7 @@ export function Outline({ source, published, flaws, selected, select, put }) {
         isOpen &&
         html`<fieldset class="stack" disabled=${!put}>
           ${settings()}
-          ${found.map(({ text }) => html`<p class="problem">${sentence(text)}</p>`)}
+          ${found.map((flaw) => html`<p class="problem">${sentence(faultOf(flaw))}</p>`)}
           ${put && html`<p class="row">${move(t.forms.up, at - 1)}${move(t.forms.down, at + 1)}<span class="grow" />${button(isPage ? t.forms.removePage : t.forms.removeQuestion, remove, "small danger")}</p>`}
         </fieldset>`
       }

@@ -13,7 +13,7 @@ import { asked } from "../../lib/route.js";
 import { may, seesNumbers } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
 import { narrowing } from "../../lib/teams.js";
-import { card, empty, html, loaded, notice } from "../../lib/ui.js";
+import { card, empty, facts, html, loaded, notice } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { askedTime, dayFilters } from "../contacts/filters.js";
 
@@ -57,8 +57,7 @@ function question(field) {
     { title: labelOf(field), about: t.forms.answered(answered) },
     html`
       ${counts.length > 0 && html`<ul class="shares">${counts.map(line)}</ul>`}
-      ${!!mean?.count && html`<p>${t.forms.mean}: ${meanView(mean, "rating")}</p>`}
-      ${counts.length === 0 && !mean?.count && answered > 0 && html`<p class="hint">${t.forms.onlyInExport}</p>`}`,
+      ${!!mean?.count && html`<p>${t.forms.mean}: ${meanView(mean, "rating")}</p>`}`,
   );
 }
 
@@ -76,6 +75,8 @@ function figures({ begun, finished, pages: rows, fields, counted_from_utc_ms, in
     { title: t.forms.conversations, kind: "number", cell: (row) => count(row.reached) },
     { title: t.forms.stopped, kind: "number", cell: (row) => count(row.stopped) },
   ];
+  const isCounted = (/** @type {FieldSums} */ { counts, kind }) => counts.length > 0 || kind === "number";
+  const typed = fields.filter((field) => !isCounted(field));
   const measured = (/** @type {FieldSums} */ field) =>
     meanTile(
       `${field.measure.toUpperCase()}: ${labelOf(field)}`,
@@ -96,7 +97,8 @@ function figures({ begun, finished, pages: rows, fields, counted_from_utc_ms, in
             ${fields.filter(({ measure }) => measure).map(measured)}
           </div>
           ${card({ title: t.forms.howFar, isFlush: true }, table({ label: t.forms.howFar, columns, rows, id: (row) => row.name, none: "" }))}
-          <div class="sites">${fields.map(question)}</div>`
+          <div class="sites">${fields.filter(isCounted).map(question)}</div>
+          ${typed.length > 0 && card({ title: t.forms.typedAnswers, about: t.forms.onlyInExport }, facts(typed.map((field) => [labelOf(field), t.forms.answered(field.answered)])))}`
     }`;
 }
 

@@ -20,6 +20,10 @@ const MOMENT = /^\d+(:[0-5]?\d){0,2}$/;
 /** @param {Typed} typed */
 const hasUnfitMoment = ({ at }) => at.trim() !== "" && !MOMENT.test(at.trim());
 
+/** @param {Typed} typed */
+const momentMs = ({ at }) =>
+  at.trim() === "" ? undefined : 1_000 * at.split(":").reduce((sum, part) => 60 * sum + Number(part), 0);
+
 /**
  * The comments with the one that is being typed, in the order of the recording.
  * @param {ReviewComment[]} comments
@@ -28,8 +32,7 @@ const hasUnfitMoment = ({ at }) => at.trim() !== "" && !MOMENT.test(at.trim());
 export function withTyped(comments, typed) {
   if (typed.text.trim() === "") return comments;
   if (hasUnfitMoment(typed)) throw new Error(t.reviews.unfitMoment);
-  const seconds = typed.at.split(":").reduce((sum, part) => 60 * sum + Number(part), 0);
-  const added = { text: typed.text.trim(), field: typed.field, at_ms: typed.at.trim() ? 1_000 * seconds : undefined };
+  const added = { text: typed.text.trim(), field: typed.field, at_ms: momentMs(typed) };
   const place = (/** @type {ReviewComment} */ { at_ms }) => at_ms ?? Number.MAX_SAFE_INTEGER;
   return [...comments, added].toSorted((one, other) => place(one) - place(other));
 }
@@ -66,13 +69,13 @@ export function commentList(comments, fields, remote, remove) {
  * @property {ReviewComment[]} comments
  * @property {Typed} typed
  * @property {FormField[]} fields
- * @property {boolean} isRecorded
+ * @property {number} [lengthMs] Of the recording, if there is one.
  * @property {Remote} [remote]
  * @property {(comments: ReviewComment[], typed: Typed) => void} put
  */
 
 /** @param {Props} props */
-export function Commenting({ comments, typed, fields, isRecorded, remote, put }) {
+export function Commenting({ comments, typed, fields, lengthMs, remote, put }) {
   const own = useRef(/** @type {HTMLElement | null} */ (null));
   const type = (/** @type {Partial<Typed>} */ part) => put(comments, { ...typed, ...part });
   // The comment is about what the reviewer heard when they began to write, and the recording plays on.
@@ -85,7 +88,8 @@ export function Commenting({ comments, typed, fields, isRecorded, remote, put })
     put(next, rest);
     own.current?.querySelector("textarea")?.focus();
   };
-  const isUnfit = hasUnfitMoment(typed);
+  const isPastTheEnd = (momentMs(typed) ?? 0) >= (lengthMs ?? 0) + 1_000;
+  const isUnfit = hasUnfitMoment(typed) || isPastTheEnd;
   const add = () => isUnfit || change(withTyped(comments, typed), NOTHING_TYPED);
   const onKeyDown = (/** @type {KeyboardEvent} */ event) =>
     event.key === "Enter" && (event.ctrlKey || event.metaKey || event.target instanceof HTMLInputElement) && add();
@@ -100,7 +104,7 @@ export function Commenting({ comments, typed, fields, isRecorded, remote, put })
       ${field(t.reviews.comment, input(typed.text, setText, { rows: 2, spellcheck: true }), remote && t.reviews.commentHint)}
       <div class="filters commenting">
         ${
-          isRecorded &&
+          lengthMs !== undefined &&
           field(
             t.reviews.moment,
             input(typed.at, (at) => type({ at }), { placeholder: "0:00", "aria-invalid": isUnfit }),
@@ -112,7 +116,7 @@ export function Commenting({ comments, typed, fields, isRecorded, remote, put })
         )}
         ${button(t.reviews.addComment, add, "", { disabled: typed.text.trim() === "" })}
       </div>
-      ${isUnfit && html`<p class="problem" role="alert">${t.reviews.unfitMoment}</p>`}
+      ${isUnfit && html`<p class="problem" role="alert">${isPastTheEnd ? t.reviews.pastTheEnd(duration(lengthMs)) : t.reviews.unfitMoment}</p>`}
     </div>
   </div>`;
 }

@@ -7,7 +7,7 @@ import { scoreView } from "../../lib/filled.js";
 import { command, count, dateAndTime, midnight, NONE } from "../../lib/format.js";
 import { agentName, queueName } from "../../lib/names.js";
 import { nameFilter } from "../../lib/pickers.js";
-import { useReading } from "../../lib/reading.js";
+import { useCall, useReading } from "../../lib/reading.js";
 import { address, asked, here, tenant } from "../../lib/route.js";
 import { may, ownAgent, personOf } from "../../lib/session.js";
 import { table } from "../../lib/table.js";
@@ -53,6 +53,9 @@ export async function readReviews(request, signal) {
 function Draw({ scorecards }) {
   const [form, setForm] = useState(asked("form") || (scorecards[0]?.name ?? ""));
   const [week, setWeek] = useState("0");
+  const json = useCall("Forms.Show", { name: form, tenant: tenant() }).data?.json;
+  const lacksSample = !!json && !JSON.parse(json).sample_per_week;
+  const toEditor = html`<a href=${address("forms", { name: form })}>${t.reviews.openScorecard}</a>`;
   const run = async () => {
     const week_utc_ms = week === "0" ? 0 : Date.now() - WEEK_MS;
     const { opened, calls } = await call("Reviews.Draw", { form, week_utc_ms, tenant: tenant() });
@@ -60,11 +63,12 @@ function Draw({ scorecards }) {
   };
   const weeks = optionsOf(["0", "1"], undefined, (ago) => (ago === "0" ? t.reviews.thisWeek : t.reviews.lastWeek));
   return dialogForm(
-    { submit: t.reviews.draw, run },
+    { submit: t.reviews.draw, run, isDisabled: lacksSample },
     html`
       <p>${t.reviews.drawAbout}</p>
       ${field(t.reviews.scorecard, select(form, setForm, scorecardOptions(scorecards)))}
-      ${field(t.words.week, select(week, setWeek, weeks))}`,
+      ${field(t.words.week, select(week, setWeek, weeks))}
+      ${lacksSample && notice(html`${t.reviews.lacksSample} ${toEditor}`, "warn")}`,
   );
 }
 

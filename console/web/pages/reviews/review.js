@@ -23,13 +23,13 @@ import { causeText, stateBadge, toDesk, which } from "./shared.js";
 /** @typedef {(review: Review) => void} Changed */
 /** @typedef {[string, (text: string) => void]} Reason */
 
-/** @param {{ id: string, changed: Changed }} props */
-function Withdrawal({ id, changed }) {
+/** @param {{ review: Review, changed: Changed }} props */
+function Withdrawal({ review: { id, erased }, changed }) {
   const [text, setText] = useState("");
   const run = () => call("Reviews.Close", { id, withdraw: true, text, tenant: tenant() }).then(changed);
   return dialogForm(
     { submit: t.reviews.withdraw, look: "danger", run },
-    html`<p>${t.reviews.withdrawAbout}</p>${field(t.reviews.reason, input(text, setText, { rows: 2, required: true }))}`,
+    html`<p>${t.reviews.withdrawAbout}</p>${!erased && field(t.reviews.reason, input(text, setText, { rows: 2, required: true }))}`,
   );
 }
 
@@ -37,12 +37,13 @@ function Withdrawal({ id, changed }) {
  * A decision for which a reason is typed: the agent's answer to a score, or the end of a dispute.
  * @param {{ review: Review, reason: Reason, rescore: () => void, changed: Changed }} props
  */
-function Decision({ review: { id, may: allowed }, reason: [typed, setText], rescore, changed }) {
+function Decision({ review: { id, erased, may: allowed }, reason: [typed, setText], rescore, changed }) {
   const own = useRef(/** @type {HTMLElement | null} */ (null));
   const [wasRefused, setRefused] = useState(false);
-  const text = typed.trim();
+  // Nothing may be typed about a caller who was erased.
+  const text = erased ? "" : typed.trim();
   const reasoned = (/** @type {() => Promise<string>} */ run) => async () => {
-    if (text !== "") return run();
+    if (text !== "" || erased) return run();
     setRefused(true);
     focusFirst(own.current);
   };
@@ -62,7 +63,7 @@ function Decision({ review: { id, may: allowed }, reason: [typed, setText], resc
   return card(
     { title: isAgents ? t.reviews.yourAnswer : t.reviews.settleTitle },
     html`
-      <div ref=${own} class=${isWrong ? "wrong" : ""}>
+      <div ref=${own} hidden=${erased} class=${isWrong ? "wrong" : ""}>
         ${field(t.reviews.reason, input(typed, setText, { rows: 2, spellcheck: true }), isAgents ? t.reviews.disputeHint : t.reviews.reasonHint)}
         ${isWrong && html`<p class="problem" role="alert">${t.reviews.needsReason}</p>`}
       </div>
@@ -110,7 +111,7 @@ function Shown({ review, changed: take }) {
     about: t.reviews.endAbout,
     run: () => call("Reviews.Close", { id, tenant: tenant() }).then(changed),
   };
-  const withdraw = () => openDialog(t.reviews.withdraw, html`<${Withdrawal} id=${id} changed=${changed} />`);
+  const withdraw = () => openDialog(t.reviews.withdraw, html`<${Withdrawal} review=${review} changed=${changed} />`);
   const began = dateAndTime(review.began_utc_ms);
   const about = facts([
     [t.common.state, stateBadge(review)],
@@ -140,10 +141,11 @@ function Shown({ review, changed: take }) {
   const commentsOf = (/** @type {Scoring} */ scoring) =>
     scoring.comments.length > 0 &&
     html`<div><h3>${t.reviews.commentsOf(personOf(scoring.reviewer))}</h3>${commentList(scoring.comments, fieldsIn(scoring.filled), remote)}</div>`;
-  const commenting = draft
-    ? html`<${Commenting} comments=${draft.comments} typed=${draft.typed} fields=${fieldsIn(review.blank)} isRecorded=${!!recording} remote=${remote}
+  const commenting =
+    draft && !review.erased
+      ? html`<${Commenting} comments=${draft.comments} typed=${draft.typed} fields=${fieldsIn(review.blank)} lengthMs=${recording?.length_ms} remote=${remote}
         put=${(/** @type {Draft["comments"]} */ comments, /** @type {Draft["typed"]} */ typed) => keep({ ...draft, comments, typed })} />`
-    : given.map(commentsOf);
+      : given.map(commentsOf);
 
   const replaced = (/** @type {Scoring} */ scoring) =>
     scoring.filled &&

@@ -63,7 +63,7 @@ export function Scorecard({ review, draft, put, reason: [text, setText], discard
   useEffect(() => {
     if (refusals > 0) focusFirst(own.current?.querySelector(".wrong"));
   }, [refusals]);
-  const lacksReason = isDispute && text.trim() === "";
+  const lacksReason = isDispute && !review.erased && text.trim() === "";
   const save = async () => {
     const comments = withTyped(draft.comments, draft.typed);
     const isUnfit = fieldsIn(await judge(undefined)).some(({ fault }) => fault);
@@ -82,7 +82,7 @@ export function Scorecard({ review, draft, put, reason: [text, setText], discard
     { title: filled ? formTitle(filled) : review.form },
     html`<div class="stack scorecard" ref=${own}>
       ${filled?.pages.map((page) => html`<${FilledPage} key=${page.name} page=${page} typed=${draft.answers} set=${set} showsFaults=${refusals > 0} />`)}
-      ${isDispute && reason}
+      ${isDispute && !review.erased && reason}
       ${judged.failure && notice(judged.failure.message, "warn")}
       <div class="row saving-row">
         ${action(isDispute ? t.reviews.settle : t.reviews.saveScore, save, "primary")}

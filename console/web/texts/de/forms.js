@@ -139,6 +139,7 @@ export const forms = {
   textHint:
     "Was der Agent sagt. {NAME} steht für eine frühere Antwort, {attribute.NAME} für das, was über den Anrufer bekannt ist.",
   titleField: "Titel",
+  typedAnswers: "Texte und Daten",
   toQueues: "In den Einstellungen einer Warteschlange wählen",
   unused: "Noch nichts nutzt dieses Formular.",
   up: "Nach oben",

@@ -136,6 +136,7 @@ export const forms = {
   textHint:
     "What the agent says. {NAME} stands for an earlier answer, and {attribute.NAME} for what is known of the caller.",
   titleField: "Title",
+  typedAnswers: "Texts and dates",
   toQueues: "Choose it in a queue's settings",
   unused: "Nothing uses this form yet.",
   up: "Move up",
