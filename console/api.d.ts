@@ -65,7 +65,7 @@ export interface ClusterSummary { sites: Site[]; nodes: Node[]; quorum?: Quorum;
 export interface FailingTrunk { name: string; fault: string; since_ms: number; }
 export interface WatchDeskRequest { agent: string; tenant: string; }
 export interface DeskState { as_of?: AsOf; node: string; cut_off: boolean; agent?: Agent; wrap_up_left_ms?: number; contacts: DeskContact[]; queues: DeskQueue[]; lead?: DeskLead; }
-export interface DeskContact { contact?: Contact; record_url: string; outcomes: string[]; typed: string[]; outcome: string; has_note: boolean; }
+export interface DeskContact { contact?: Contact; record_url: string; outcomes: string[]; typed: string[]; outcome: string; has_note: boolean; review: string; }
 export interface DeskQueue { name: string; waiting: number; outcomes: string[]; }
 export interface DirectoryRequest { agent: string; tenant: string; search: string; }
 export interface DirectoryReply { agents: Colleague[]; queues: DeskQueue[]; }
@@ -167,7 +167,7 @@ export interface ListContactsReply { as_of?: AsOf; contacts: Contact[]; more: bo
 export interface SearchContactsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; all_tenants: boolean; from_utc_ms: number; to_utc_ms: number; queue: string; agent: string; outcome: string; caller: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); page_size: number; page_token: string; direction: string; ended_from_utc_ms: number; ended_to_utc_ms: number; match_last_digits: boolean; waited?: TimeRange; talked?: TimeRange; team: string; }
 export interface TimeRange { from_ms: number; below_ms: number; }
 export interface SearchContactsReply { as_of?: AsOf; records: ContactRecord[]; next_page_token: string; incomplete: boolean; }
-export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; teams: string[]; }
+export interface ContactRecord { id: string; tenant: string; began_utc_ms: number; ended_utc_ms: number; channel: string; caller: string; called: string; site: string; queues: string[]; agents: string[]; waited_ms: number; talked_ms: number; billable_s: number; end_reason: string; outcome: string; has_note: boolean; note: string; direction: string; result: string; placed_by: string; teams: string[]; answers: Record<string, string>; }
 export interface SetOutcomeRequest { id: string; code?: string; note?: string; agent: string; idempotency_key: string; tenant: string; added_note: string; }
 export interface SetOutcomeReply { }
 export interface EraseCallerRequest { caller: string; idempotency_key: string; tenant: string; }
@@ -296,7 +296,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; lead: number; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; lead: number; answers: Record<string, string>; review: string; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -506,6 +506,50 @@ export interface DeskLead { contact: string; campaign: string; stage: string; le
 export interface ListAttemptsRequest { campaign: string; from_utc_ms: number; to_utc_ms: number; page_token: string; tenant: string; }
 export interface ListAttemptsReply { attempts: CampaignAttempt[]; next_page_token: string; }
 export interface CampaignAttempt { id: number; lead: number; began_utc_ms: number; number: string; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; try_number: number; mode: string; shown_number: string; ring_ms: number; lasted_ms: number; result: string; has_opted_out: boolean; agent: string; contact: string; message: string[]; }
+export interface ListFormsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; purpose: string; }
+export interface ListFormsReply { as_of?: AsOf; forms: Form[]; }
+export interface Form { name: string; title: string; purpose: string; version: string; pages: number; fields: number; users: string[]; json: string; }
+export interface ShowFormRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; name: string; version: string; idempotency_key: string; }
+export interface PutFormRequest { tenant: string; json: string; replaces?: string; idempotency_key: string; }
+export interface TestFormRequest { tenant: string; name: string; json: string; answers: Record<string, string>; attributes: Record<string, string>; }
+export interface FormTest { flaws: FormFlaw[]; filled?: FilledForm; }
+export interface FormFlaw { page: string; field: string; text: string; }
+export interface FilledForm { form: string; version: string; title: string; purpose: string; pages: FormPage[]; next_page: string; outcome: string; score?: FormScore; page_count: number; notice: string; }
+export interface FormPage { name: string; title: string; text: string; fields: FormField[]; collect: string; saved: boolean; }
+export interface FormField { name: string; label: string; help: string; kind: string; choices: string[]; required: boolean; min?: number; max?: number; not_applicable: boolean; weight: number; fatal: boolean; answer: string; fault: string; points?: number; points_max: number; }
+export interface FormScore { hundredths: number; fatal: boolean; }
+export interface OpenScriptsRequest { tenant: string; id: string; agent: string; }
+export interface OpenScriptsReply { scripts: FilledForm[]; survey?: FilledForm; }
+export interface SavePageRequest { tenant: string; id: string; agent: string; form: string; page: string; answers: Record<string, string>; step: ("NEXT" | "STAY" | "TRY"); }
+export interface FormAnswersRequest { tenant: string; form: string; from_utc_ms: number; to_utc_ms: number; queue: string; team: string; page_size: number; page_token: string; }
+export interface ListAnswersReply { answers: FormAnswers[]; fields: string[]; next_page_token: string; incomplete: boolean; }
+export interface FormAnswers { contact: string; began_utc_ms: number; version: string; queue: string; agents: string[]; last_page: string; finished: boolean; outcome: string; answers: Record<string, string>; erased: boolean; }
+export interface FormReport { begun: number; finished: number; pages: PageSums[]; fields: FieldSums[]; counted_from_utc_ms: number; incomplete: boolean; }
+export interface PageSums { name: string; title: string; reached: number; stopped: number; }
+export interface FieldSums { name: string; label: string; kind: string; answered: number; counts: Count[]; mean?: Mean; measure: string; measured?: Mean; }
+export interface Count { answer: string; count: number; }
+export interface Mean { count: number; mean: number; margin?: number; }
+export interface SearchArticlesRequest { tenant: string; text: string; queue: string; agent: string; page_size: number; page_token: string; }
+export interface SearchArticlesReply { articles: Article[]; total: number; next_page_token: string; }
+export interface Article { name: string; title: string; text: string; queues: string[]; changed_utc_ms: number; }
+export interface ArticleRequest { tenant: string; name: string; agent: string; }
+export interface PutArticlesRequest { tenant: string; articles: Article[]; }
+export interface ListReviewsRequest { tenant: string; agent: string; team: string; form: string; state: string; cause: string; contact: string; from_utc_ms: number; to_utc_ms: number; with_scorings: boolean; page_size: number; page_token: string; }
+export interface ListReviewsReply { reviews: Review[]; next_page_token: string; incomplete: boolean; }
+export interface ReviewRequest { tenant: string; id: string; agent: string; }
+export interface Review { id: string; contact: string; began_utc_ms: number; agent: string; team: string; queue: string; form: string; version: string; cause: string; state: string; score?: FormScore; opened_utc_ms: number; scorings: Scoring[]; reviewers: string[]; remarks: ReviewRemark[]; blank?: FilledForm; recording?: Recording; task: string; may: string[]; erased: boolean; }
+export interface Scoring { reviewer: string; given_utc_ms: number; filled?: FilledForm; comments: ReviewComment[]; }
+export interface ReviewComment { text: string; field: string; at_ms?: number; }
+export interface ReviewRemark { kind: string; by: string; utc_ms: number; text: string; }
+export interface OpenReviewRequest { tenant: string; contact: string; agent: string; form: string; calibration: boolean; }
+export interface DrawReviewsRequest { tenant: string; form: string; week_utc_ms: number; }
+export interface DrawReviewsReply { from_utc_ms: number; calls: number; agents: number; opened: number; }
+export interface ScoreReviewRequest { tenant: string; id: string; agent: string; answers: Record<string, string>; comments: ReviewComment[]; text: string; dry_run: boolean; }
+export interface RespondToReviewRequest { tenant: string; id: string; agent: string; dispute: boolean; text: string; }
+export interface CloseReviewRequest { tenant: string; id: string; withdraw: boolean; text: string; }
+export interface QualityRequest { tenant: string; team: string; agent: string; queue: string; form: string; from_utc_ms: number; to_utc_ms: number; }
+export interface QualityReply { all?: QualitySums; weeks: QualitySums[]; teams: QualitySums[]; agents: QualitySums[]; agents_hidden: boolean; open: number; disputed: number; incomplete: boolean; }
+export interface QualitySums { name: string; from_utc_ms: number; random?: Mean; chosen?: Mean; rating?: Mean; csat?: Mean; nps?: Mean; fatal: number; }
 export interface Calls {
   "Agents.ExtendWrapUp": [ExtendWrapUpRequest, AgentStateReply];
   "Agents.List": [ListAgentsRequest, ListAgentsReply];
@@ -525,6 +569,10 @@ export interface Calls {
   "Alerts.ListRules": [ListAlertsRequest, ListAlertRulesReply];
   "Alerts.PutRule": [PutAlertRuleRequest, AlertRuleChangedReply];
   "Alerts.RemoveRule": [RemoveAlertRuleRequest, AlertRuleChangedReply];
+  "Articles.Put": [PutArticlesRequest, PutReply];
+  "Articles.Remove": [ArticleRequest, PutReply];
+  "Articles.Search": [SearchArticlesRequest, SearchArticlesReply];
+  "Articles.Show": [ArticleRequest, Article];
   "Audit.List": [ListAuditRequest, ListAuditReply];
   "Calendars.List": [ListCalendarsRequest, ListCalendarsReply];
   "Calendars.Put": [PutCalendarRequest, PutCalendarReply];
@@ -625,6 +673,13 @@ export interface Calls {
   "Flows.Remove": [RemoveFlowRequest, PutReply];
   "Flows.ShowAnnouncement": [ShowAnnouncementRequest, Announcement];
   "Flows.Test": [TestFlowRequest, FlowTest];
+  "Forms.List": [ListFormsRequest, ListFormsReply];
+  "Forms.ListAnswers": [FormAnswersRequest, ListAnswersReply];
+  "Forms.Put": [PutFormRequest, Form];
+  "Forms.Remove": [ShowFormRequest, PutReply];
+  "Forms.Report": [FormAnswersRequest, FormReport];
+  "Forms.Show": [ShowFormRequest, Form];
+  "Forms.Test": [TestFormRequest, FormTest];
   "Hosts.List": [ListHostsRequest, ListHostsReply];
   "Hosts.Put": [PutHostRequest, HostChangedReply];
   "Hosts.Remove": [RemoveHostRequest, HostChangedReply];
@@ -684,10 +739,21 @@ export interface Calls {
   "Recordings.List": [ListRecordingsRequest, ListRecordingsReply];
   "Recordings.Play": [ShowContactRequest, RecordingAudio];
   "Recordings.Show": [ShowContactRequest, Recording];
+  "Reviews.Close": [CloseReviewRequest, Review];
+  "Reviews.Draw": [DrawReviewsRequest, DrawReviewsReply];
+  "Reviews.List": [ListReviewsRequest, ListReviewsReply];
+  "Reviews.Open": [OpenReviewRequest, Review];
+  "Reviews.Play": [ReviewRequest, RecordingAudio];
+  "Reviews.Quality": [QualityRequest, QualityReply];
+  "Reviews.Respond": [RespondToReviewRequest, Review];
+  "Reviews.Score": [ScoreReviewRequest, Review];
+  "Reviews.Show": [ReviewRequest, Review];
   "SavedReports.List": [ListSavedReportsRequest, ListSavedReportsReply];
   "SavedReports.Put": [PutSavedReportRequest, SavedReportChangedReply];
   "SavedReports.Remove": [SavedReportRequest, SavedReportChangedReply];
   "SavedReports.Send": [SavedReportRequest, SavedReportChangedReply];
+  "Scripts.Open": [OpenScriptsRequest, OpenScriptsReply];
+  "Scripts.Save": [SavePageRequest, FilledForm];
   "Sessions.BeginSignOn": [BeginSignOnRequest, BeginSignOnReply];
   "Sessions.ChangePassword": [ChangePasswordRequest, UserChangedReply];
   "Sessions.FinishSignOn": [FinishSignOnRequest, SignInReply];
