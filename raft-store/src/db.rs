@@ -28,7 +28,7 @@ pub(crate) const HISTORY: &str = "history";
 /// RocksDB insists on one of this name; nothing is in it.
 const DEFAULT: &str = "default";
 
-const FAMILIES: [&str; 5] = [DEFAULT, LOG, META, STATE, HISTORY];
+pub(crate) const FAMILIES: [&str; 5] = [DEFAULT, LOG, META, STATE, HISTORY];
 
 /// Whether RocksDB may write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

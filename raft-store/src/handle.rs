@@ -10,7 +10,10 @@ use parking_lot::Mutex;
 
 use crate::backup;
 use crate::counters::{CounterCells, Counters};
-use crate::db::{Db, EngineMemory, HISTORY, Keys, family, range_options, read_fatal};
+use crate::db::{
+    Db, EngineMemory, FAMILIES, HISTORY, Keys, LOG, STATE, family, range_options, read_fatal,
+    write_fatal,
+};
 use crate::error::{Fatal, OpenError, SnapshotError, StoreError};
 use crate::format::identity::Identity;
 use crate::format::mark::MarkValue;
@@ -278,6 +281,41 @@ impl<M: Machine> StoreHandle<M> {
         let [first, last] = [first, last].map(|key| Some(self.parts.keys.history(key)));
         self.parts.db.with(|db| {
             db.compact_range_cf(family(db, HISTORY), first, last);
+            Ok(())
+        })
+    }
+
+    /// True while something reads the store as it was at an earlier moment. No rewriting drops what that can see.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the store stopped or stops.
+    pub fn has_long_reader(&self) -> Result<bool, StoreError> {
+        self.parts.db.with(|db| {
+            let count = db.property_int_value("rocksdb.num-snapshots");
+            Ok(count
+                .map_err(|error| self.parts.halt.stop(read_fatal("properties", &error)))?
+                .is_some_and(|count| count > 0))
+        })
+    }
+
+    /// Rewrites the files of the log and the state, and ends the write-ahead files, so that none holds a purged entry or a
+    /// row that is gone. Blocks on the disk.
+    ///
+    /// # Errors
+    /// [`StoreError`] if the store stopped or stops.
+    pub fn rewrite_log_and_state(&self) -> Result<(), StoreError> {
+        self.parts.halt.check()?;
+        self.parts.db.with(|db| {
+            // A write-ahead file stays until every family has flushed its part of it.
+            for name in FAMILIES {
+                db.flush_cf(family(db, name))
+                    .map_err(|error| self.parts.halt.stop(write_fatal(&error)))?;
+            }
+            let mut options = rocksdb::CompactOptions::default();
+            options.set_bottommost_level_compaction(rocksdb::BottommostLevelCompaction::Force);
+            for name in [LOG, STATE] {
+                db.compact_range_cf_opt(family(db, name), None::<&[u8]>, None::<&[u8]>, &options);
+            }
             Ok(())
         })
     }

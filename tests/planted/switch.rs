@@ -28,6 +28,7 @@ pub enum Room {
     Lines,
     Parties,
     Campaigns,
+    Forms,
     Calling,
     Emergency,
     Alone,

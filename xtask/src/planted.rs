@@ -21,7 +21,7 @@ use crate::{
 
 const FOLDER: &str = "tests/planted";
 /// The variants of `Room` in `switch.rs`. Each has a `.bugs` file of the same name in lower case.
-const ROOMS: [&str; 19] = [
+const ROOMS: [&str; 20] = [
     "Routing",
     "Rules",
     "Cluster",
@@ -37,6 +37,7 @@ const ROOMS: [&str; 19] = [
     "Lines",
     "Parties",
     "Campaigns",
+    "Forms",
     "Calling",
     "Emergency",
     "Alone",

@@ -485,3 +485,9 @@ pub const REVIEW_SCORED_WITHIN_MS: u64 = 90 * 86_400_000;
 /// How long a review that waits for its agent's answer keeps its recording.
 /// At the limit: the recording expires as any other.
 pub const REVIEW_ANSWERED_WITHIN_MS: u64 = 30 * 86_400_000;
+/// Tasks of reviews that wait in one queue.
+/// At the limit: further reviews are opened without a task.
+pub const REVIEW_TASKS_PER_QUEUE_MAX: u32 = 10_000;
+/// Live tasks of reviews of all tenants. They must leave room for callers.
+/// At the limit: further reviews are opened without a task.
+pub const REVIEW_TASKS_MAX: usize = 100_000;

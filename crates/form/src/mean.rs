@@ -108,11 +108,10 @@ impl Votes {
         let all = count as f64 + added;
         let (pro_share, contra_share) = ((pro + added_pro) / all, (contra + added_contra) / all);
         let lead = pro_share - contra_share;
-        let margin = 100.0 * NORMAL * ((pro_share + contra_share - lead * lead) / all).sqrt();
-        (count > 0).then(|| Mean {
-            count,
-            mean: 100.0 * (pro - contra) / count as f64,
-            margin: Some(margin),
-        })
+        let spread = NORMAL * ((pro_share + contra_share - lead * lead) / all).sqrt();
+        let mean = (pro - contra) / count as f64;
+        // The interval lies around the lead with the added votes, so the margin reaches to its farther end.
+        let margin = Some(100.0 * (spread + (mean - lead).abs()));
+        (count > 0).then_some(Mean { count, mean: 100.0 * mean, margin })
     }
 }

@@ -131,6 +131,8 @@ fn examples(field: Option<&Field>, terms: &[&Term]) -> Vec<String> {
     // No value of a condition holds both kinds of quotes.
     all.push("\"'".to_owned());
     let Some(field) = field else { return all };
+    // An example may look like the number of a card by chance, while its neighbours do not.
+    let field = Field { takes_card_like: true, ..field.clone() };
     all.extend(field.min.iter().chain(&field.max).map(u64::to_string));
     all.extend(field.choices.iter().cloned());
     all.iter()

@@ -331,5 +331,5 @@ fn means_have_margins() {
     assert_eq!(votes.mean(Measure::Nps).unwrap().mean, 20.0);
     let mut agreeing = Votes::default();
     agreeing.add(field.vote("10").unwrap().1);
-    assert!(agreeing.mean(Measure::Csat).unwrap().margin.unwrap() > 40.0);
+    assert!(agreeing.mean(Measure::Csat).unwrap().margin.unwrap() > 80.0);
 }

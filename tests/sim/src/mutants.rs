@@ -37,6 +37,7 @@ pub fn first_catch(planted: Planted, runs_max: u64) -> Option<Catch> {
         Room::Merge => crate::plan::swarm::FIRST_SEED,
         Room::Parties => crate::plan::parties::FIRST_SEED,
         Room::Campaigns => crate::plan::campaigns::FIRST_SEED,
+        Room::Forms => crate::plan::forms::FIRST_SEED,
         Room::Lines => crate::plan::browsers::FIRST_SEED,
         _ => 0,
     };

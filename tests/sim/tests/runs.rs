@@ -3,7 +3,7 @@
 
 use tandem_sim::plan::{
     Plan, Report, alone, browsers, calling, campaigns, conversations, drills, emergency,
-    encryption, flows, oversight, parties, run, shrink, swarm, teams, trunks,
+    encryption, flows, forms, oversight, parties, run, shrink, swarm, teams, trunks,
 };
 use tandem_sim::world::pairs::{Feature, pairs_of};
 
@@ -235,6 +235,15 @@ fn seeds_with_campaigns() {
     }
 }
 
+// Goal: no saved answer is lost (Q1), and surveys disturb nothing else; and pages are saved at lone sites too.
+#[test]
+fn seeds_with_forms() {
+    let reached = play(forms::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
+    for what in ["page-saved-alone", "script-of-an-older-version", "survey"] {
+        assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
+    }
+}
+
 // Goal: the faults that these seeds have found between two features do not come back.
 #[test]
 fn seeds_that_found_faults() {
@@ -314,6 +323,7 @@ fn a_few_seeds_of_each_kind() {
         browsers::FIRST_SEED,
         parties::FIRST_SEED,
         campaigns::FIRST_SEED,
+        forms::FIRST_SEED,
     ] {
         play(kind + first_seed(), 2);
     }

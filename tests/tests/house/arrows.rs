@@ -29,7 +29,7 @@ const ARROWS: &[(&str, &[&str], &[&str])] = &[
             "tandem-rtp",
             "tandem-sip",
         ],
-        &["tandem-sim"],
+        &["tandem-form", "tandem-sim"],
     ),
     (
         "tandem-sim",

@@ -183,6 +183,8 @@ impl Fillings {
 /// The attributes that every script has.
 pub const CALLER: &str = "caller";
 pub(super) const AGENT: &str = "agent";
+/// No flow or visitor can set these.
+pub const OF_THE_CONTACT: [&str; 4] = [CALLER, "called", "queue", AGENT];
 
 impl Filling {
     pub fn add(

@@ -6,20 +6,22 @@ use tandem_form::answer::Answers;
 use tandem_routing::{
     entity::{Contact, ContactState, contact_bytes},
     name::Name,
-    settings::form::Sampling,
-    time::Millis,
+    settings::form::{FormRules, Sampling},
+    table::{RowChange, Was},
+    time::{Millis, UtcMillis},
     versions::FORMS_SINCE,
 };
 
 use super::{
     answers::{AGENT, Beginning, CALLER, Served, Verdict},
-    review::{Cause, Flag},
+    review::{Cause, FLAGS_COUNT_MS, Flag, ReviewId},
     stored::Shelf,
 };
 use crate::{
     feed::{found, latest},
     ids::{AgentId, ContactId, TenantId},
     machine::Machine,
+    recording::catalog,
 };
 
 fn talker(row: Option<&Contact>) -> Option<AgentId> {
@@ -131,11 +133,21 @@ impl Machine {
         rating: u8,
     ) {
         if self.header().machine_version >= FORMS_SINCE {
-            self.flag(tenant, contact, &served, Cause::Rating, |rules| {
-                rules.rating_max.is_some_and(|max| rating <= max)
-            });
+            self.flag_rating(tenant, contact, &served, rating);
             self.note_opinion(tenant, contact, served, Verdict::Rating(rating));
         }
+    }
+
+    pub(crate) fn flag_rating(
+        &mut self,
+        tenant: TenantId,
+        contact: ContactId,
+        served: &Served,
+        rating: u8,
+    ) {
+        self.flag(tenant, contact, served, Cause::Rating, |rules| {
+            rules.rating_max.is_some_and(|max| rating <= max)
+        });
     }
 
     fn flag_hold(&mut self, tenant: TenantId, contact: ContactId, served: &Served, lasted: Millis) {
@@ -154,8 +166,27 @@ impl Machine {
         applies: impl Fn(&Sampling) -> bool,
     ) {
         let Some(agent) = served.agent.clone() else { return };
-        let forms = self.queue.forms_of(tenant).filter(|(_, rules)| applies(&rules.sampling));
-        let forms = Vec::from_iter(forms.map(|(name, _)| name.clone()));
+        let all = self.queue.forms_of(tenant).filter(|(_, rules)| applies(&rules.sampling));
+        let covers = |rules: &FormRules| rules.sampling.covers(std::slice::from_ref(&served.queue));
+        let all = Vec::from_iter(all.map(|(name, rules)| (name.clone(), covers(rules))));
+        // A recording that is kept for no day would expire before the leader has looked. A lone site's catalog takes no facts.
+        if self.recordings().contains(&contact)
+            && !self.is_alone()
+            && let Some((form, _)) = all.iter().find(|(_, covers)| *covers)
+        {
+            let (review, until) = (
+                ReviewId::of(contact, &agent, form, cause).tag,
+                UtcMillis(self.utc_at(self.now()).0 + FLAGS_COUNT_MS),
+            );
+            // Facts go by their ordinal, and this command may have ended the recording.
+            let (key, value) = catalog::Fact::Reviewed { review, until }.stored(
+                contact,
+                self.queue.reserve_ordinals(1),
+                self.now(),
+            );
+            self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
+        }
+        let forms = Vec::from_iter(all.into_iter().map(|(name, _)| name));
         if !forms.is_empty() {
             let mut key = Shelf::Flags.at(self.group, tenant, self.utc_at(self.now()));
             key.extend(contact_bytes(contact).into_iter().chain([cause as u8]));

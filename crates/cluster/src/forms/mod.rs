@@ -28,6 +28,7 @@ use crate::{
     command::{Outcome, Reply},
     feed::What,
     ids::{ContactId, NodeId, Ordinal, TenantId},
+    limits::{REVIEW_TASKS_MAX, REVIEW_TASKS_PER_QUEUE_MAX},
     machine::Machine,
     recording::catalog,
     rows::rows,
@@ -157,11 +158,13 @@ impl Machine {
         let ReviewChange { id, part, noted, state, keeps_recording, task_queue, ends_tasks } =
             change;
         let ordinal = self.queue.counters().ordinal;
-        if let Some(queue) = task_queue {
+        if let Some(queue) = task_queue
+            && self.has_room_for_task(tenant, queue)
+        {
             let task = ContactId { group: self.group, ordinal };
             let site = self.nodes.get(&proposer).expect("a proposer is a member").site;
             self.queue
-                .add_task(task, (tenant, queue), site, events)
+                .add_task(task, (tenant, queue), &part.agent, site, events)
                 .map_err(crate::command::Rejection::Queue)?;
             self.review_tasks.insert(ReviewTask { task, tenant, review: *id });
         }
@@ -181,6 +184,12 @@ impl Machine {
         let (form, agent) = (part.form.clone(), part.agent.clone());
         self.tell_feed(tenant, What::ReviewChanged { review: *id, form, agent, state: *state });
         Ok(Reply::Done)
+    }
+
+    fn has_room_for_task(&self, tenant: TenantId, queue: &Name) -> bool {
+        let waiting =
+            self.queue.queue_named(tenant, queue).map_or(0, |row| self.queue.queue_len(row.id));
+        waiting < REVIEW_TASKS_PER_QUEUE_MAX && self.review_tasks.len() < REVIEW_TASKS_MAX
     }
 
     /// Writes a row of one of the shelves.

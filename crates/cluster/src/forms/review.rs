@@ -70,6 +70,9 @@ pub enum ReviewState {
     Closed,
 }
 
+/// A flag is looked at for so long, because a long call or a merge makes it due late.
+pub const FLAGS_COUNT_MS: u64 = 3 * crate::recording::DAY_MS;
+
 /// A rule of these scorecards has chosen a call.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flag {

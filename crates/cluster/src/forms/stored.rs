@@ -84,8 +84,8 @@ impl Shelf {
 
     /// A lone site's ordinals are higher than all of the cluster's, so facts are ordered by their turn first.
     pub(crate) fn answer_fact(contact: ContactId, turn: u32, ordinal: Ordinal) -> Vec<u8> {
-        [&Self::Answers.of_contact(contact)[..], &turn.to_be_bytes(), &ordinal.0.to_be_bytes()]
-            .concat()
+        let prefix = Self::Answers.of_contact(contact);
+        [&prefix[..], &turn.to_be_bytes(), &ordinal.0.to_be_bytes()].concat()
     }
 
     #[must_use]

@@ -163,6 +163,11 @@ impl Machine {
             };
             self.note_opinion(visit.tenant, visit.contact, survey.served.clone(), verdict);
         }
+        let is_rating = question.measure == Some(Measure::Csat)
+            && (question.min, question.max) == (Some(1), Some(5));
+        if is_rating && let Ok(rating) = answer.parse() {
+            self.flag_rating(visit.tenant, visit.contact, &survey.served, rating);
+        }
         survey.answers.insert(name.clone(), answer.clone());
         survey.tries = 0;
         let filled = form.fill(&survey.answers, &survey.attributes);

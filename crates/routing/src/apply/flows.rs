@@ -115,7 +115,7 @@ impl State {
         reply.inspect_err(|why| self.count_refused_by(number.queue, why))
     }
 
-    /// Queues a task that Tandem itself has for the agents of a queue. It counts as called under the queue's name.
+    /// Queues a task that Tandem itself has for the agents of a queue but one. It counts as called under the queue's name.
     ///
     /// # Errors
     /// As for [`Command::Enqueue`](crate::command::Command::Enqueue).
@@ -123,11 +123,18 @@ impl State {
         &mut self,
         id: ContactId,
         (tenant, queue): (TenantId, &Name),
+        not_for: &Name,
         site: SiteId,
         events: &mut Vec<Event>,
     ) -> Result<(), Rejection> {
-        let number =
+        let mut number =
             Number::for_anybody(tenant, queue.clone(), self.queue_to_use(tenant, queue)?.id);
+        if let Some(agent) =
+            self.agent_named(tenant, not_for).filter(|row| row.queues.contains(&number.queue))
+        {
+            number.requirement =
+                BoundRequirement::Not(BoundRequirement::Agent(agent.id).into()).canonical().into();
+        }
         let ingress =
             self.sites.get(&site).expect("the caller has looked the site up").name.clone();
         let call = Enqueue {

@@ -38,7 +38,7 @@ settings! { FORM:
     SAMPLE_SEED = Setting::new("sample_seed", Whole(0, u32::MAX as u64)).default(0).since(SINCE);
     /// For a scorecard: an agent's part that is shorter than this is not drawn.
     SAMPLE_TALK_MIN_MS = Setting::new("sample_talk_min_ms", Shape::Millis(0, HOUR_MS)).default(0).since(SINCE);
-    /// For a scorecard: each call that its caller rates so or worse gets a review.
+    /// For a scorecard: each call that its caller rates so or worse gets a review. A survey's `csat` from 1 to 5 counts too.
     REVIEW_RATING_MAX = Setting::new("review_rating_max", Whole(1, 5)).since(SINCE);
     /// For a scorecard: each call with a hold of this length gets a review.
     REVIEW_HOLD_MS = Setting::new("review_hold_ms", Shape::Millis(1_000, HOUR_MS)).since(SINCE);

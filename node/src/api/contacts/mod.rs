@@ -74,6 +74,16 @@ impl Api {
         }
     }
 
+    /// True for an ended contact whose caller is erased, or is about to be.
+    pub(super) async fn is_erased(&self, id: ContactId) -> Result<bool, Status> {
+        let core = self.core()?;
+        if core.view(|replica, _| replica.0.queue().contacts().contains(&id)) {
+            return Ok(false);
+        }
+        let ended = find_ended(&core, id).await?;
+        Ok(ended.is_some_and(|row| core.view(|replica, _| replica.0.is_erased(&row))))
+    }
+
     /// A contact, live or ended, with the time from its admission to its end or to now; `None` for an id without one.
     pub(super) async fn subject(
         &self,

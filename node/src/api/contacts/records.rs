@@ -9,13 +9,14 @@ use std::{
 
 use prost::Message;
 use tandem_cluster::{
-    access::Right,
+    access::{Right, Role},
     audit::Thing,
     history::{EndedContact, HistoryCommand, outcome::Outcome, record::Record},
     ids::{ContactId, Ordinal, TenantId},
     machine::history_key,
     outgoing::{About, CallKind},
 };
+use tandem_form::form::Purpose;
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::{Order, StoreError};
 use tandem_routing::{
@@ -193,6 +194,8 @@ pub(super) struct Wanted {
     since: ClusterTime,
     visible: Option<Arc<Visible>>,
     versions: Versions,
+    /// The forms whose answers are shown. Agents do not see what one caller has said of them.
+    purposes: &'static [Purpose],
 }
 
 fn is_like(wanted: &Name, name: &str) -> bool {
@@ -220,6 +223,7 @@ impl Wanted {
             since: ClusterTime(0),
             visible,
             versions: Versions::default(),
+            purposes: &[Purpose::Script],
         }
     }
 
@@ -307,7 +311,7 @@ impl Wanted {
             has_note: !note.is_empty(),
             note: if is_shown { note } else { String::new() },
             answers: if is_shown {
-                self.versions.answers_of(store, contact.tenant, contact.id)?
+                self.versions.answers_of(store, contact.tenant, contact.id, self.purposes)?
             } else {
                 BTreeMap::new()
             },
@@ -362,6 +366,11 @@ impl Api {
             since: self.own_since()?,
             visible: self.visible.clone(),
             versions: Versions::default(),
+            purposes: if self.caller.role() == Some(Role::Agent) {
+                &[Purpose::Script]
+            } else {
+                &[Purpose::Script, Purpose::Survey]
+            },
         };
         if wanted.caller.is_some() || wanted.numbers == api::CallerNumbers::Shown {
             self.require(Right::CallerNumbers)?;

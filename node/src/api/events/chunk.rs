@@ -43,12 +43,13 @@ pub(super) struct Chunk {
     pub(super) caught_up: bool,
 }
 
-/// An event with its caller's number hidden, and with what is needed to show it to any consumer.
+/// An event with its caller's number and answers hidden, and with what is needed to show it to any consumer.
 #[derive(Debug, Default)]
 pub(crate) struct Prepared {
     pub(super) event: api::Event,
     pub(super) tenant: TenantId,
     pub(super) whole_number: String,
+    pub(super) answers: std::collections::BTreeMap<String, String>,
     /// Of `agent` and `to_agent`: another tenant has an agent of that name, and the event's has none.
     pub(super) is_lent: [bool; 2],
     /// Of the same: it is not known to be the tenant's own.
@@ -128,13 +129,14 @@ pub(super) async fn read(
 
 fn prepare(state: &State, row: FeedRow) -> Vec<Prepared> {
     let tenants: Vec<_> = row.records.iter().map(|record| record.tenant).collect();
-    let whole = records::events(row.clone(), CallerNumbers::Shown).map(|event| event.caller);
+    let whole = records::events(row.clone(), CallerNumbers::Shown)
+        .map(|event| (event.caller, event.answers));
     let events = records::events(row, CallerNumbers::Hidden).zip(whole).zip(tenants);
-    let prepared = events.map(|((event, whole_number), tenant)| {
+    let prepared = events.map(|((event, (whole_number, answers)), tenant)| {
         let agents = [&event.agent, &event.to_agent];
         let is_lent = agents.map(|agent| is_foreign(state, tenant, agent));
         let is_unknown = agents.map(|agent| is_unknown(state, tenant, &event, agent));
-        Prepared { event, tenant, whole_number, is_lent, is_unknown }
+        Prepared { event, tenant, whole_number, answers, is_lent, is_unknown }
     });
     prepared.collect()
 }

@@ -113,6 +113,7 @@ impl Wanted {
         let mut event = api::Event { agent, to_agent, ..prepared.event.clone() };
         if self.numbers == api::CallerNumbers::Shown {
             event.caller.clone_from(&prepared.whole_number);
+            event.answers.clone_from(&prepared.answers);
         }
         event
     }

@@ -220,19 +220,7 @@ impl Api {
         &self,
         work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, Status> {
-        let store = &self.core()?.store;
-        let broken = |error: StoreError| {
-            Status::unavailable(format!(
-                "this node cannot read its history: {error}; ask another node"
-            ))
-        };
-        store.settle_history().await.map_err(broken)?;
-        if history::gap(store).await.map_err(broken)?.is_some() {
-            return Err(Status::unavailable(
-                "this node is still fetching its history; ask another node",
-            ));
-        }
-        read_aside(store, work).await.map_err(broken)
+        read_rows(&self.core()?.store, work).await
     }
 
     pub(super) async fn version_of(
@@ -252,6 +240,22 @@ impl Api {
             .await?;
         found.ok_or_else(|| Status::not_found(format!("form {form} has no version {version}")))
     }
+}
+
+async fn read_rows<T: Send + 'static>(
+    store: &Store,
+    work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, Status> {
+    let broken = |error: StoreError| {
+        Status::unavailable(format!("this node cannot read its history: {error}; ask another node"))
+    };
+    store.settle_history().await.map_err(broken)?;
+    if history::gap(store).await.map_err(broken)?.is_some() {
+        return Err(Status::unavailable(
+            "this node is still fetching its history; ask another node",
+        ));
+    }
+    read_aside(store, work).await.map_err(broken)
 }
 
 pub(super) fn current(view: View<'_>, form: &Name) -> Result<Arc<FormRules>, Status> {

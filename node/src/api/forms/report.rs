@@ -65,8 +65,8 @@ impl FieldSums {
                 None => self.counts.push(Count { answer: part.to_owned(), count: 1 }),
             }
         }
-        // A number without a range may be a customer's, and the mean of one would tell it.
-        if field.kind == FieldKind::Number && field.max.is_some() {
+        // The mean of one contact is its answer, so only scales have one.
+        if field.kind == FieldKind::Number && !scale(field).is_empty() {
             self.numbers.add_answer(answer);
         }
         if let Some((_, vote)) =
@@ -139,7 +139,9 @@ impl Sums {
             .as_ref()
             .map_or_else(|| way().next(), |standing| standing.next_page.as_ref());
         for name in saved.filter(|name| Some(*name) != stopped_at).chain(stopped_at) {
-            let page = &mut self.report.pages[self.pages[name]];
+            // Two sides of a cut may have begun different versions.
+            let Some(&place) = self.pages.get(name) else { continue };
+            let page = &mut self.report.pages[place];
             page.reached += 1;
             page.stopped += u64::from(Some(name) == stopped_at);
         }

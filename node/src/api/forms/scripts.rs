@@ -9,7 +9,7 @@ use tandem_cluster::{
     command::Command,
     forms::{
         FormCommand,
-        answers::{CALLER, Filling, Fillings, SavePage, Saving},
+        answers::{CALLER, Filling, Fillings, OF_THE_CONTACT, SavePage, Saving},
     },
     history::outcome::Outcome,
     ids::{ContactId, TenantId},
@@ -42,6 +42,9 @@ use crate::{
 /// Savings of one contact's scripts.
 /// At the limit: further ones are refused.
 const SAVINGS_MAX: u32 = 2_000;
+/// How long after its end a contact's script can be saved. Later answers would outlast the record by which an erasure finds them.
+/// At the limit: refused.
+const SAVED_WITHIN_MS: u64 = 86_400_000;
 /// Attributes that one answer of a program adds to a script.
 /// At the limit: further ones are left out.
 const ASKED_ATTRIBUTES_MAX: usize = 64;
@@ -67,8 +70,9 @@ impl Opened {
     fn with_news(&self, at: usize) -> (Filling, Saving) {
         let mut filling = self.fillings.all[at].clone();
         let mut news = Saving::of(&filling.form);
-        let is_new =
-            |(name, value): &(&String, &String)| filling.of_flows.get(*name) != Some(value);
+        let is_new = |(name, value): &(&String, &String)| {
+            !OF_THE_CONTACT.contains(&name.as_str()) && filling.of_flows.get(*name) != Some(value)
+        };
         news.of_flows = self.of_flows.iter().filter(is_new).collect();
         // After a transfer to another script, the caller need not repeat what they have said.
         for (earlier, rules) in self.fillings.all.iter().zip(&self.versions).take(at) {
@@ -272,10 +276,23 @@ impl Api {
             if let Some(agent) = agent.filter(|agent| !subject.has_had(view, agent)) {
                 return Err(self.deny(Refused::NoRole, format!("agent {agent} has not had {id}, and sees only the scripts of their own contacts")));
             }
-            Ok((view.tenant, view.machine.attributes_of(id)))
+            let way = match &subject {
+                Subject::Live(row) => view.machine.way_of(row, view.now),
+                Subject::Ended(row) => view.machine.record_of(row).way,
+            };
+            let is_last_agent = way.talks.last().is_some_and(|talk| talk.agent.as_ref() == agent);
+            Ok((view.tenant, view.machine.attributes_of(id), is_last_agent))
         };
-        let (_, (tenant, of_flows)) = self.look(tenant, 0, look).await?;
-        let fillings = self.read_rows(move |store| forms::fillings(store, id)).await?;
+        let (_, (tenant, of_flows, is_last_agent)) = self.look(tenant, 0, look).await?;
+        let mut fillings = self.read_rows(move |store| forms::fillings(store, id)).await?;
+        if let Some(agent) = agent {
+            // They see what the caller has said before, and no script that was begun after they had handed the caller on.
+            let is_theirs = |filling: &&Filling| {
+                filling.served.iter().any(|served| served.agent.as_ref() == Some(agent))
+            };
+            let last = fillings.all.iter().filter(is_theirs).map(|filling| filling.began).max();
+            fillings.all.retain(|filling| is_last_agent || Some(filling.began) <= last);
+        }
         if self.caller.role() != Some(Role::Agent) && !fillings.all.is_empty() {
             self.require(Right::CallerNumbers)?;
             self.note_reading(tenant, Thing::named("answers", id, [])).await?;
@@ -370,11 +387,13 @@ impl Api {
 
     async fn store_page(&self, opened: &Opened, page: SavePage) -> Result<(), Status> {
         let id = page.contact;
-        let is_erased = match &opened.subject {
-            Subject::Live(_) => false,
-            Subject::Ended(row) => self.core()?.view(|replica, _| replica.0.is_erased(row)),
-        };
-        if is_erased {
+        let now = self.core()?.clock.now();
+        if page.ended.is_some_and(|ended| now.since(ended).0 > SAVED_WITHIN_MS) {
+            return Err(Status::failed_precondition(format!(
+                "{id} has ended more than a day ago, so its answers can no longer be changed"
+            )));
+        }
+        if self.is_erased(id).await? {
             return Err(Status::failed_precondition(format!(
                 "the caller of {id} was erased, so it takes no answers"
             )));

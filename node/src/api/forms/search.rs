@@ -39,10 +39,24 @@ fn folded(text: &str) -> String {
         return text.to_ascii_lowercase();
     }
     let plain = DecomposingNormalizerBorrowed::new_nfkd().normalize(text).to_lowercase();
-    plain
-        .replace(|letter| matches!(letter, '\u{300}'..='\u{36f}' | '\u{ad}'), "")
-        .replace('ß', "ss")
-        .replace('ς', "σ")
+    let mut folded = String::with_capacity(plain.len());
+    for letter in plain.chars() {
+        // Unicode does not take these letters apart.
+        match letter {
+            '\u{300}'..='\u{36f}' | '\u{ad}' => {}
+            'ß' => folded.push_str("ss"),
+            'æ' => folded.push_str("ae"),
+            'œ' => folded.push_str("oe"),
+            'ł' => folded.push('l'),
+            'ø' => folded.push('o'),
+            'đ' => folded.push('d'),
+            'ı' => folded.push('i'),
+            'ς' => folded.push('σ'),
+            '’' => folded.push('\''),
+            other => folded.push(other),
+        }
+    }
+    folded
 }
 
 impl Searchable {
@@ -139,7 +153,7 @@ mod tests {
         let articles = [
             ("a", "Returns", long.as_str()),
             ("b", "Refunds", "Ask for the Straße."),
-            ("c", "Ещё CAFÉ", "退款政策"),
+            ("c", "Ещё CAFÉ Łódź", "退款政策"),
         ];
         let searchable = |(name, title, text): (&str, &str, &str)| {
             let article = Article {
@@ -155,7 +169,7 @@ mod tests {
             ("REFUND", "ba"),
             ("refund days?", "a"),
             ("strasse", "b"),
-            ("cafe еще", "c"),
+            ("cafe еще lodz", "c"),
             ("退款", "c"),
             ("(", ""),
             ("", "bac"),

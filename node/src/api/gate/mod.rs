@@ -163,6 +163,7 @@ impl Gate {
             let core = || Arc::clone(&core);
             tokio::join!(
                 own.refusals.keep(core()),
+                own.articles.keep_current(core()),
                 own.streaming.keep(core()),
                 own.live.keep(core(), &own.rosters),
                 own.live.watch_relays(core(), own.membership.config()),

@@ -81,7 +81,7 @@ fn typed(review: &Review, what: &str, text: &str) -> Result<Personal, Status> {
     })?;
     if review.opening.is_erased && !text.is_empty() {
         return Err(Status::failed_precondition(format!(
-            "the caller was erased, so nothing may be typed about the call; leave {what} out"
+            "the caller was erased, or their record has expired, so nothing may be typed about the call; leave {what} out"
         )));
     }
     Ok(Personal(text))

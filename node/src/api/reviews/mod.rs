@@ -67,7 +67,7 @@ impl Eyes {
 
     /// Without regard to tasks.
     fn relation_to(&self, review: &Review) -> Option<Relation> {
-        if review.opening.tenant != self.tenant || !self.has_part(&review.opening.part) {
+        if !self.has_part(&review.opening.part) {
             return None;
         }
         if self.agent.is_none() {
@@ -122,8 +122,11 @@ impl Api {
         };
         let (_, (eyes, tasks, has_task)) = self.look(tenant, CURRENT, look).await?;
         let missing = || Status::not_found(format!("there is no {id}"));
-        let review =
-            self.read_rows(move |store| forms::review(store, id)).await?.ok_or_else(missing)?;
+        let review = self.read_rows(move |store| forms::review(store, id)).await?;
+        let mut review =
+            review.filter(|review| review.opening.tenant == eyes.tenant).ok_or_else(missing)?;
+        // This node may not have carried an erasure out yet.
+        review.opening.is_erased |= self.is_erased(id.contact).await?;
         // Nobody scores their own work.
         let reviews =
             has_task && review.state == ReviewState::Open && !eyes.has_part(&review.opening.part);

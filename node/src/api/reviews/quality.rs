@@ -142,9 +142,17 @@ impl Api {
             return Err(agent_figures_are_hidden());
         }
         let usual_from = week_of(self.core()?.utc()).0.saturating_sub(USUAL_WEEKS * WEEK_MS);
-        let from_utc_ms = if asked.from_utc_ms == 0 { usual_from } else { asked.from_utc_ms };
+        let (mut from_utc_ms, mut to_utc_ms) =
+            (if asked.from_utc_ms == 0 { usual_from } else { asked.from_utc_ms }, asked.to_utc_ms);
+        // A narrow time would tell an agent what one caller has said of them.
+        if eyes.agent.is_some() {
+            from_utc_ms = week_of(UtcMillis(from_utc_ms)).0;
+            to_utc_ms = to_utc_ms
+                .checked_sub(1)
+                .map_or(0, |last| week_of(UtcMillis(last)).0.saturating_add(WEEK_MS));
+        }
         let read = move |store: &Store| {
-            let keys = |shelf| keys_between(shelf, eyes.tenant, from_utc_ms, asked.to_utc_ms);
+            let keys = |shelf| keys_between(shelf, eyes.tenant, from_utc_ms, to_utc_ms);
             let is_named = |of_agent: Option<&Name>, of_queue: &Name| {
                 agent.as_ref().is_none_or(|agent| of_agent == Some(agent))
                     && queue.as_ref().is_none_or(|queue| of_queue == queue)

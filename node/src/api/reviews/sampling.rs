@@ -14,7 +14,7 @@ use tandem_cluster::{
     command::Command,
     forms::{
         FormCommand, WEEK_MS,
-        review::{Cause, Flag, Opening, Part, ReviewChange, ReviewId, ReviewState},
+        review::{Cause, FLAGS_COUNT_MS, Flag, Opening, Part, ReviewChange, ReviewId, ReviewState},
         stored::Shelf,
         week_of,
     },
@@ -51,8 +51,6 @@ const LOOK_EVERY: Duration = Duration::from_secs(2);
 const LOOK_SELDOM: Duration = Duration::from_secs(300);
 /// A week is drawn when its last calls have ended.
 const DRAWN_AFTER_MS: u64 = 3_600_000;
-/// Flags are looked at for so long, because a long call or a merge makes them due late.
-const FLAGS_COUNT_MS: u64 = 3 * 86_400_000;
 const FLAGS_ARE_RECENT_MS: u64 = 900_000;
 const PROPOSE_WITHIN: Duration = Duration::from_secs(10);
 const PROPOSED_AT_ONCE: usize = 8;

@@ -22,7 +22,9 @@ use tandem_routing::versions::INTEGRATIONS_SINCE;
 use super::{
     GROUP, Store,
     callers::{Callers, Source},
-    catalog, forms, history, leads, read_aside, row_at,
+    catalog, forms, history, leads,
+    old_entries::OldEntries,
+    read_aside, row_at,
 };
 use crate::{
     cluster::consensus::Core,
@@ -44,13 +46,14 @@ pub(super) async fn run(
     core: &Core,
     recordings: &Folder,
     callers: &mut Callers,
+    old_entries: &mut OldEntries,
 ) -> Result<(), StoreError> {
     // The journal may have the caller too. The merge has every node repeat the erasure.
     if core.alone.is_serving() {
         return Ok(());
     }
     let (own, store) = (core.member.node, &core.store);
-    let (due, finished): (Vec<_>, Vec<_>) = store.read(|replica, _| {
+    let (mut due, finished): (Vec<_>, Vec<_>) = store.read(|replica, _| {
         // The last node that was behind may have been removed. Any report then ends the erasure.
         let is_due = |row: &&Erasure| {
             !row.done_at.contains(&own) || replica.0.nodes_behind(row).next().is_none()
@@ -63,6 +66,8 @@ pub(super) async fn run(
             .cloned()
             .partition(|row| !row.done_at.contains(&own))
     });
+    old_entries.follow_arrivals(core).await;
+    due.retain(|erasure| !old_entries.has(erasure.id));
     if !due.is_empty() {
         // The rows of a gap may come from a node that has not erased them yet.
         if core.proposer.epoch().is_none() || history::gap(store).await?.is_some() {
@@ -70,17 +75,19 @@ pub(super) async fn run(
         }
         store.settle_history().await?;
         callers.catch_up(store).await;
-        if erase(core, recordings, callers, &due).await? == Erasing::IsPutOff {
+        if erase(core, recordings, callers, old_entries, &due).await? == Erasing::IsPutOff {
             return Ok(());
         }
         callers.forget(store, &due).await;
+        due.iter().for_each(|erasure| old_entries.add(core, erasure.id));
     }
-    for erasure in due.iter().chain(&finished) {
+    let done = old_entries.drop_some(core).await?;
+    for erasure in done.into_iter().chain(finished.iter().map(|erasure| erasure.id)) {
         if core.alone.is_serving() {
             break;
         }
         let report =
-            core.propose(HistoryCommand::ReportErased(erasure.id).into(), REPORT_WITHIN).await;
+            core.propose(HistoryCommand::ReportErased(erasure).into(), REPORT_WITHIN).await;
         if !matches!(report, Ok(Ok(_))) {
             tracing::debug!(?report, "an erasure is done here, and could not be reported yet");
             break;
@@ -94,6 +101,7 @@ async fn erase(
     core: &Core,
     recordings: &Folder,
     callers: &mut Callers,
+    old_entries: &mut OldEntries,
     due: &[Erasure],
 ) -> Result<Erasing, StoreError> {
     let (store, due) = (&core.store, Arc::<[Erasure]>::from(due));
@@ -179,11 +187,7 @@ async fn erase(
         for some in rows.chunks(ROWS_READ) {
             store.history_import(some.to_vec()).await?;
         }
-        // Row by row, because the files between a caller's first and last row may be the whole history.
-        read_aside(store, move |store| {
-            rows.iter().try_for_each(|(key, _)| store.history_compact(key, key))
-        })
-        .await?;
+        old_entries.note_changed(rows);
     }
     Ok(Erasing::IsDone)
 }

@@ -1,6 +1,6 @@
 //! Reads the rows of forms from this node's history, and erases callers in them (`tandem_cluster::forms::stored`).
 //!
-//! All but [`drop_orphans`] blocks on the disk.
+//! What is not async blocks on the disk.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +17,9 @@ use tandem_cluster::{
         stored::{self, Shelf, end_of},
     },
     ids::{ContactId, TenantId},
+    machine::history_key,
 };
+use tandem_form::form::Purpose;
 use tandem_raft_store::{Order, Row, StoreError};
 use tandem_routing::{
     name::Name,
@@ -25,8 +27,11 @@ use tandem_routing::{
     time::{ClusterTime, UtcMillis},
 };
 
-use super::{GROUP, Store, first_in, read_aside, row_at};
+use super::{GROUP, Store, catalog, first_in, history, read_aside, row_at};
 use crate::cluster::consensus::Core;
+
+/// Reviews that one check for old comments looks at.
+const REVIEWS_PER_CHECK: usize = 2_000;
 
 /// Hands out the rows of a range that this program can read, until `each` has enough or fails.
 pub(crate) fn scan<T: DeserializeOwned>(
@@ -112,10 +117,13 @@ impl Versions {
         store: &Store,
         tenant: TenantId,
         contact: ContactId,
+        purposes: &[Purpose],
     ) -> Result<BTreeMap<String, String>, StoreError> {
         let mut all = BTreeMap::new();
         for filling in fillings(store, contact)?.all {
-            if let Some(rules) = self.get(store, tenant, &filling.form, filling.version)? {
+            if let Some(rules) = self.get(store, tenant, &filling.form, filling.version)?
+                && purposes.contains(&rules.form.purpose)
+            {
                 let answers = rules.form.fill(&filling.answers, &filling.attributes).answers();
                 all.extend(
                     answers
@@ -152,6 +160,47 @@ pub(super) fn erased(
         }
     }
     Ok(rows)
+}
+
+/// Erases what was typed in the reviews of contacts that have neither a record nor a recording any more, because no erasure
+/// could find it. Goes on behind `place`.
+pub(super) async fn forget_old_comments(
+    core: &Core,
+    place: &mut Option<Vec<u8>>,
+) -> Result<(), StoreError> {
+    if history::gap(&core.store).await?.is_some() {
+        return Ok(());
+    }
+    let (first, from) = (Shelf::ReviewsByTime.prefix(GROUP), place.take());
+    let read = move |store: &Store| {
+        let (mut gone, mut seen, mut next) = (BTreeSet::new(), 0, None);
+        scan(
+            store,
+            (from.as_ref().unwrap_or(&first), &end_of(&first)),
+            Order::Rising,
+            |key, _, id: ReviewId| {
+                if seen == REVIEWS_PER_CHECK {
+                    next = Some(key.to_vec());
+                    return Ok(ControlFlow::Break(()));
+                }
+                seen += 1;
+                let has_record =
+                    row_at(store, &history_key(GROUP, id.contact), |_| Some(()))?.is_some();
+                if !has_record && review(store, id)?.is_some_and(|review| !review.opening.is_erased)
+                {
+                    let recording = catalog::entry(store, id.contact)?;
+                    gone.extend(
+                        (recording.made.is_none() || recording.is_erased()).then_some(id.contact),
+                    );
+                }
+                Ok(ControlFlow::Continue(()))
+            },
+        )?;
+        Ok((erased(store, &gone)?, next))
+    };
+    let (rows, next) = read_aside(&core.store, read).await?;
+    *place = next;
+    if rows.is_empty() { Ok(()) } else { core.store.history_import(rows).await }
 }
 
 /// Deletes the versions and articles of tenants that were removed. All other rows expire by their age.

@@ -9,6 +9,7 @@ pub(crate) mod forms;
 pub(crate) mod history;
 pub(crate) mod lanes;
 pub(crate) mod leads;
+mod old_entries;
 pub(crate) mod registers;
 pub(crate) mod retention;
 pub(super) mod scrub;

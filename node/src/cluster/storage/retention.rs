@@ -18,7 +18,7 @@ use tandem_cluster::{
 use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis, UtcMillis};
 
-use super::{GROUP, callers::Callers, erasing, figures, forms, leads};
+use super::{GROUP, callers::Callers, erasing, figures, forms, leads, old_entries::OldEntries};
 use crate::{
     cluster::{consensus::Core, replica::Replica},
     node_config::Config,
@@ -140,12 +140,12 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
     let (store, mut figures) = (&core.store, figures::Keeper::new(config.node.figures_days));
     let (mut checks, mut looks) = (tokio::time::interval(CHECK_EVERY), ticks::every(LOOK_EVERY));
     let mut expiring = Expiring::all(&config, disk_bytes);
-    let mut attempt = None;
+    let (mut attempt, mut review, mut old_entries) = (None, None, OldEntries::default());
     loop {
         let done = tokio::select! {
             _ = looks.tick() => {
                 callers.keep_up(store).await;
-                erasing::run(&core, &recordings, &mut callers).await.and(figures.run(store).await)
+                erasing::run(&core, &recordings, &mut callers, &mut old_entries).await.and(figures.run(store).await)
             }
             Some(lookup) = core.caller_lookups.next() => {
                 callers.answer(store, lookup).await;
@@ -159,6 +159,7 @@ pub(crate) async fn keep(core: Arc<Core>, config: Arc<Config>, disk_bytes: u64) 
                 for rows in &mut expiring {
                     drop_ended(store, rows).await?;
                 }
+                forms::forget_old_comments(&core, &mut review).await?;
                 forms::drop_orphans(&core).await
             }.await,
         };

@@ -81,10 +81,10 @@ pub(crate) async fn prepare_copy(core: &Core) {
     }
 }
 
-type Metrics = openraft::RaftMetrics<tandem_raft_store::TypeConfig>;
+pub(super) type Metrics = openraft::RaftMetrics<tandem_raft_store::TypeConfig>;
 
 /// The log begins with 0.
-fn index(id: &Option<tandem_raft_store::LogId>) -> u64 {
+pub(super) fn index(id: &Option<tandem_raft_store::LogId>) -> u64 {
     id.map_or(0, |id| id.index)
 }
 
@@ -101,6 +101,11 @@ fn is_due(entries: u64, every: u64, somebody_needs_the_log: impl FnOnce() -> boo
 
 /// Whether this node leads, has disk space, and a running member needs entries that another snapshot would drop.
 fn needs_the_log(core: &Core, applied: u64) -> bool {
+    is_needed_before(core, applied.saturating_sub(core.config.log_kept))
+}
+
+/// The same for the entries before this one.
+pub(super) fn is_needed_before(core: &Core, kept_from: u64) -> bool {
     let matched = {
         let metrics = core.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -110,7 +115,6 @@ fn needs_the_log(core: &Core, applied: u64) -> bool {
     if core.health.of(core.member.node).is_some_and(|health| !health.has_room()) {
         return false;
     }
-    let kept_from = applied.saturating_sub(core.config.log_kept);
     core.store.read(|replica, _| {
         matched.iter().any(|(id, has)| {
             let node = NodeId(*id);

@@ -34,6 +34,8 @@ pub enum Action {
     Team { deed: super::teams::Deed, node: u64 },
     /// Something happens to a campaign, or to the people whom it calls.
     Campaign { deed: super::campaigns::Deed, node: u64 },
+    /// Something happens to a script or a survey.
+    Form { deed: super::forms::Deed, node: u64 },
     /// Something happens in an agent's or a visitor's browser, which asks this node first.
     Browser { who: String, deed: super::browsers::Deed, node: u64 },
     /// A free agent picks up the next call that rings at a colleague.
@@ -174,6 +176,7 @@ impl Action {
             | Self::Ready { node, .. }
             | Self::Team { node, .. }
             | Self::Campaign { node, .. }
+            | Self::Form { node, .. }
             | Self::Browser { node, .. }
             | Self::Login { node, .. }
             | Self::Crash { node, .. }

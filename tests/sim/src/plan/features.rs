@@ -82,6 +82,9 @@ pub struct Features {
     /// Two campaigns call the outside party.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaigns: Option<super::campaigns::Campaigns>,
+    /// The queue has a script and a survey.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forms: bool,
 }
 
 impl Features {

@@ -337,6 +337,7 @@ fn keys_for(visit: &Visit, input: Typed) -> Option<&'static str> {
         (VisitState::Flow, Phase::TypingSecret, _) => &[PIN],
         (VisitState::Voicemail(_), ..) => &["#", "", ""],
         (VisitState::Rating { .. }, ..) => &["1", "5"],
+        (VisitState::Survey(_), ..) => &["1", "5", "10"],
         // Most stay in line.
         (VisitState::Waiting(_), ..) => &["0", "1", "", "", "", "", "", "", "", ""],
         _ => return None,

@@ -157,6 +157,7 @@ fn features(chance: &mut Chance) -> Features {
         browsers: false,
         briefing: false,
         campaigns: None,
+        forms: false,
     }
 }
 

@@ -12,6 +12,7 @@ pub mod emergency;
 pub mod encryption;
 pub mod features;
 pub mod flows;
+pub mod forms;
 mod generate;
 pub mod oversight;
 pub mod parties;
@@ -77,7 +78,8 @@ impl Plan {
             teams::FIRST_SEED..browsers::FIRST_SEED => teams::add_to(plan),
             browsers::FIRST_SEED..parties::FIRST_SEED => browsers::add_to(plan),
             parties::FIRST_SEED..campaigns::FIRST_SEED => parties::add_to(plan),
-            campaigns::FIRST_SEED.. => campaigns::add_to(plan),
+            campaigns::FIRST_SEED..forms::FIRST_SEED => campaigns::add_to(plan),
+            forms::FIRST_SEED.. => forms::add_to(plan),
         }
     }
 

@@ -172,6 +172,7 @@ fn report(seed: u64, world: &World) -> Report {
             &world.checks.alone.reached,
             &world.checks.teams.reached,
             &world.checks.campaigns.reached,
+            &world.checks.forms.reached,
             &world.browsers.reached,
             &world.checks.consulting.reached,
         ]
@@ -270,6 +271,9 @@ fn build(seed: u64, features: &Features) -> World {
     }
     if let Some(campaigns) = features.campaigns {
         super::campaigns::build(&mut world, features, campaigns);
+    }
+    if features.forms {
+        super::forms::build(&mut world);
     }
     world.checks.set_up_by = world.log.index;
     world.run(200);

@@ -21,6 +21,7 @@
 //! | each recorded second has the rules of its queue (V3) | [`super::recording_rules`] |
 //! | no barred number is called (S4), no call is dialled twice, limits hold | [`calling`] |
 //! | no lead is lost or called against a rule (K1), and the limit of abandoned calls holds (K2) | [`super::campaigns::judge`] |
+//! | no saved answer is lost, and a script keeps its version (Q1) | [`super::forms`] |
 //! | no caller is served by both sides of a partition (I1), and a merge counts each contact once (I2) | [`super::alone::judge`] |
 //! | an emergency call needs neither log nor lease (S5) | [`super::emergency`] |
 //! | it outlasts its node, and no drill harms it (G2) | [`super::emergency`] |
@@ -73,6 +74,8 @@ pub struct Checks {
     pub calling: calling::Judge,
     /// The judges of campaigns.
     pub campaigns: super::campaigns::judge::Judge,
+    /// The judge of scripts.
+    pub forms: super::forms::Judge,
     /// The judges of sites that serve alone.
     pub alone: super::alone::judge::Judge,
     /// The judges of alerts and breaks.
@@ -491,6 +494,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
     left.extend(oversight::left_over(machine));
     left.extend(calling::left_over(machine));
     left.extend(super::campaigns::judge::at_rest(world));
+    left.extend(super::forms::at_rest(world));
     for (id, node) in &world.nodes {
         let Some(process) = &node.process else { continue };
         let load = process.control.load();

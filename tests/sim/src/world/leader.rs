@@ -41,6 +41,8 @@ impl World {
         let wrong =
             self.checks.campaigns.after_entry(&self.log.machine, applied, &self.dialling.disk);
         self.checks.violations.extend(wrong);
+        let wrong = self.checks.forms.after_entry(&self.log.machine, applied, None);
+        self.checks.violations.extend(wrong);
         super::emergency::follow_log(self);
         self.note_deadlines();
         super::visits::after_entry(self, applied);

@@ -18,6 +18,7 @@ pub mod drills;
 pub mod emergency;
 pub mod flows;
 mod follow;
+pub mod forms;
 pub mod group;
 mod leader;
 pub mod lines;

@@ -4,6 +4,7 @@ mod away;
 mod digits;
 mod messages;
 mod steps;
+mod surveys;
 mod waiting;
 
 use tandem_cluster::visits::{Visit, VisitState};

@@ -97,6 +97,7 @@ pub(crate) fn label(command: &Command) -> &'static str {
             // Its sample is in `teams`.
             QueueCommand::RemoveTeam { .. } => "queue.remove_team",
             QueueCommand::RemoveCampaign { .. } => "queue.remove_campaign",
+            QueueCommand::RemoveForm { .. } => "queue.remove_form",
         },
         Command::AdmitCall(_) => "admit_call",
         Command::LegRinging(_) => "leg_ringing",
@@ -156,6 +157,8 @@ pub(crate) fn label(command: &Command) -> &'static str {
         Command::Planning { .. } => "planning",
         // And these in `campaigns`.
         Command::Campaign(_) => "campaign",
+        // And these in `forms`.
+        Command::Form { .. } => "form",
     }
 }
 

@@ -12,6 +12,7 @@ mod commands;
 mod conversations;
 mod drills;
 mod encryption;
+mod forms;
 mod history;
 mod identities;
 mod kept;
@@ -180,7 +181,8 @@ fn extras_keep_their_encoding() {
             ..6 => "extras-1.hex",
             6..23 => "extras-1-since-6.hex",
             23..28 => "extras-1-since-23.hex",
-            28.. => "extras-1-since-28.hex",
+            28 => "extras-1-since-28.hex",
+            29.. => "extras-1-since-29.hex",
         };
         let mut samples = Samples::read(file);
         let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());

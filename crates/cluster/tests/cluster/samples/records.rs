@@ -68,6 +68,9 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::AlertEnded { .. } => "alert_ended",
         // And this in `campaigns`.
         What::AttemptEnded { .. } => "attempt_ended",
+        // And these in `forms`.
+        What::AnswersSaved { .. } => "answers_saved",
+        What::ReviewChanged { .. } => "review_changed",
     }
 }
 

@@ -92,6 +92,7 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
         Shape::Flag => Just(settings::Value::Flag(true)).boxed(),
         Shape::Name(Some(Kind::Site)) => word(SITES),
         Shape::Name(Some(Kind::Flow)) => word(FLOWS),
+        Shape::Name(Some(Kind::Form)) => word(&["pitch"]),
         Shape::Name(Some(Kind::Team)) => word(TEAMS),
         Shape::Written(Syntax::Prompt) => word(&["welcome", "number-1", "busy"]),
         Shape::Written(Syntax::Language) => word(&["de", "pt-br"]),
@@ -126,10 +127,40 @@ fn value(shape: &Shape) -> BoxedStrategy<settings::Value> {
     }
 }
 
+/// The script and the survey that queues may name, and a scorecard that names a queue.
+fn forms(queues: &BTreeSet<Name>) -> BTreeMap<Name, settings::FormEntry> {
+    let of_queue =
+        queues.first().map(|queue| format!("task_queue = '{queue}'")).unwrap_or_default();
+    let form = |(called, head, page): (&str, &str, &str)| {
+        let text = format!("name = '{called}'\n{head}\n[[page]]\nname = 'one'\n{page}");
+        let whole = toml::Value::Table(text.parse().expect("a literal document")).to_string();
+        let values = api_text::read(&settings::form::PAGE, &whole).expect("a table");
+        (
+            name(called),
+            settings::FormEntry::checked(values.as_table().expect("a table")).expect("a form"),
+        )
+    };
+    let all = [
+        ("pitch", "", "text = \"Say \\\"hello\\\",\\nthen wait.\"\ncollect = 'main'"),
+        (
+            "after",
+            "purpose = 'survey'",
+            "field = [{ name = 'pleased', min = 0, max = 5, prompts = ['rate'] }]",
+        ),
+        (
+            "manners",
+            &format!("purpose = 'scorecard'\n{of_queue}"),
+            "field = [{ name = 'greets', choices = ['yes', 'no'], weight = 1 }]",
+        ),
+    ];
+    all.map(form).into()
+}
+
 /// Some of a kind's extras, whichever there are.
 fn extras(kind: Kind) -> impl Strategy<Value = Values> {
     let one = |setting: &'static Setting| {
-        let value = value(&setting.shape);
+        let is_survey = setting.key == settings::queue::SURVEY.key;
+        let value = if is_survey { Just("after".into()).boxed() } else { value(&setting.shape) };
         proptest::option::of(value).prop_map(move |value| {
             let value = value.filter(|value| Some(value) != setting.default_value().as_ref());
             value.map(|value| (setting.key.to_owned(), value))
@@ -444,7 +475,7 @@ prop_compose! {
             (there.contains(&queue) && calendars.contains_key(&hours)).then_some((name, entry))
         };
         let campaigns = campaigns.into_iter().filter_map(campaign).collect();
-        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams, campaigns }
+        Whole { tenants, sites, calendars, queues, numbers, agents, trunks, phones, flows, teams, campaigns, forms: forms(&there) }
     }
 }
 
@@ -583,6 +614,7 @@ proptest! {
         expected.flows.extend(second.flows);
         expected.teams.extend(second.teams);
         expected.campaigns.extend(second.campaigns);
+        expected.forms.extend(second.forms);
         prop_assert_eq!(Whole::of(&state, TENANT), expected);
     }
 

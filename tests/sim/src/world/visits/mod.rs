@@ -263,8 +263,9 @@ fn lost(machine: &Machine, leg: &Leg, was: Option<&Visit>, is: Option<&Visit>) -
         return Some(format!("lost: {id} is {:?} with {stage:?}", is.map(|it| &it.state)));
     }
     let visit = is.filter(|it| it.state == VisitState::Goodbye)?;
-    let is_new =
-        was.is_none_or(|it| !matches!(it.state, VisitState::Goodbye | VisitState::Rating { .. }));
+    let is_new = was.is_none_or(|it| {
+        !matches!(it.state, VisitState::Goodbye | VisitState::Rating { .. } | VisitState::Survey(_))
+    });
     let flow = machine.queue().flow_named(TENANT, &visit.walk.flow);
     let step = flow.and_then(|flow| flow.step(&visit.walk.step)).filter(|_| is_new)?;
     let is_meant = match step.action {

@@ -1,0 +1,113 @@
+//! Drops the log's entries and the old files from before an erasure. They hold what the caller has said, and each backup would
+//! copy them.
+//!
+//! The log can be cut only behind a snapshot. A member that is down then catches up by a snapshot too.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use openraft::type_config::async_runtime::watch::WatchReceiver;
+use tandem_cluster::ids::Ordinal;
+use tandem_raft_store::{Row, StoreError};
+use tandem_routing::time::ClusterTime;
+use tokio::time::Instant;
+
+use super::{
+    history, read_aside,
+    snapshots::{Metrics, index, is_needed_before},
+};
+use crate::cluster::consensus::Core;
+
+/// How long one look waits for Raft. A large snapshot is awaited over several looks.
+const WAIT: Duration = Duration::from_secs(1);
+/// The pause after a cut, in multiples of the time that it took. So a stream of erasures shares few snapshots.
+const PAUSE_FACTOR: u32 = 10;
+
+#[derive(Debug, Default)]
+pub(super) struct OldEntries {
+    /// The erasures that the history has behind it, each with the last entry that was applied by then.
+    waiting: BTreeMap<Ordinal, u64>,
+    /// The rows of the history that they have changed, whose files still hold what they were.
+    changed: Vec<Vec<u8>>,
+    /// The end of the last merge, and the count of snapshots that were installed.
+    arrivals: (Option<ClusterTime>, u64),
+    began: Option<Instant>,
+    next: Option<Instant>,
+}
+
+impl OldEntries {
+    /// A merge or a snapshot may have brought more of a caller, so the erasures that wait here are then carried out again.
+    pub(super) async fn follow_arrivals(&mut self, core: &Core) {
+        let merged = core
+            .store
+            .read(|replica, _| history::merges(&replica.0).map(|(_, time)| *time.end()).max());
+        let arrivals = (merged, *core.installed.lock().await);
+        if std::mem::replace(&mut self.arrivals, arrivals) != arrivals {
+            self.waiting.clear();
+        }
+    }
+
+    pub(super) fn note_changed(&mut self, rows: Vec<Row>) {
+        self.changed.extend(rows.into_iter().map(|(key, _)| key));
+    }
+
+    pub(super) fn has(&self, erasure: Ordinal) -> bool {
+        self.waiting.contains_key(&erasure)
+    }
+
+    pub(super) fn add(&mut self, core: &Core, erasure: Ordinal) {
+        self.waiting
+            .insert(erasure, core.store.read(|_, applied| applied.map_or(0, |id| id.index)));
+    }
+
+    /// Goes on with the work, and returns the erasures for which it is done.
+    pub(super) async fn drop_some(&mut self, core: &Core) -> Result<Vec<Ordinal>, StoreError> {
+        let Some(first) = self.waiting.values().copied().min() else { return Ok(Vec::new()) };
+        if self.next.is_some_and(|next| Instant::now() < next) {
+            return Ok(Vec::new());
+        }
+        // RocksDB keeps old values for as long as a check of the disk, or a snapshot that is being built, may read them.
+        if core.store.has_long_reader()? {
+            return Ok(Vec::new());
+        }
+        let changed = std::mem::take(&mut self.changed);
+        // Row by row, because the files between a caller's first and last row may be the whole history.
+        read_aside(&core.store, move |store| {
+            changed.iter().try_for_each(|key| store.history_compact(key, key))
+        })
+        .await?;
+        let began = *self.began.get_or_insert_with(Instant::now);
+        let last = self.waiting.values().copied().max().unwrap_or(first);
+        let Some(purged) = purge(core, first, last).await else { return Ok(Vec::new()) };
+        if core.store.has_long_reader()? {
+            return Ok(Vec::new());
+        }
+        core.store.settle().await?;
+        read_aside(&core.store, |store| store.rewrite_log_and_state()).await?;
+        (self.began, self.next) =
+            (None, Some(Instant::now() + began.elapsed().min(20 * WAIT) * PAUSE_FACTOR));
+        Ok(self
+            .waiting
+            .extract_if(.., |_, through| *through <= purged)
+            .map(|(erasure, _)| erasure)
+            .collect())
+    }
+}
+
+/// Cuts the log behind `first` at least, and behind `last` at most. `None`: that is not done yet.
+async fn purge(core: &Core, first: u64, last: u64) -> Option<u64> {
+    let until = async |is_reached: &(dyn Fn(&Metrics) -> bool + Sync)| {
+        core.raft.wait(Some(WAIT)).metrics(is_reached, "the log of an erasure").await.ok()
+    };
+    // A member that catches up must not be sent one snapshot after the other.
+    if is_needed_before(core, first) {
+        return None;
+    }
+    if index(&core.raft.metrics().borrow_watched().snapshot) < first {
+        core.raft.trigger().snapshot().await.ok()?;
+    }
+    let built = until(&|metrics| index(&metrics.snapshot) >= first).await?;
+    let through = last.min(index(&built.snapshot));
+    let through = if is_needed_before(core, through) { first } else { through };
+    core.raft.trigger().purge_log(through).await.ok()?;
+    until(&|metrics| index(&metrics.purged) >= through).await.map(|_| through)
+}
