@@ -29,6 +29,14 @@ export const PAGES = [
     "planning?tab=shifts",
     "planning?tab=adherence",
     "planning?tab=history",
+    "quality",
+    "reviews",
+    "forms",
+    "forms?new=script",
+    "forms?new=scorecard",
+    "forms?new=survey",
+    "articles",
+    "articles?new=yes",
     "desk",
     "cluster",
     "drills",
@@ -76,7 +84,7 @@ export class Person {
     Person.last = this;
   }
 
-  static async signIn(name, { password = PASSWORD, browser: program = browser, ...options } = {}) {
+  static async signIn(name, { password = PASSWORD, browser: program = browser, origin = CONSOLE, ...options } = {}) {
     const context = await program.newContext({
       ignoreHTTPSErrors: true,
       viewport: { width: 1366, height: 768 },
@@ -93,7 +101,7 @@ export class Person {
       };
     });
     const person = new Person(await context.newPage());
-    await person.page.goto(CONSOLE);
+    await person.page.goto(origin);
     await person.type("User", name);
     await person.type("Password", password);
     await person.page.keyboard.press("Enter");

@@ -1,10 +1,18 @@
 // Amy sits in London. First the other sites die, and later London is cut off and serves alone.
 
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { CONSOLE, until } from "./browser.mjs";
 import { ask, dials, FRA, hire, holds, LON, MIL, phonesOf, play, SipEnd, takesCall, tandem } from "./stage.mjs";
 import { beginShift, relaysOf } from "./voices.mjs";
 
 const NUMBER = "8001";
+const SCRIPT = `[[form]]
+name = "order"
+page = [
+  { name = "who", field = [{ name = "name", label = "Name" }] },
+  { name = "what", field = [{ name = "wish", label = "Wish" }] },
+]`;
 
 /** The page goes with the majority. No node can tell London's relay that the line there is closed, so the browser does. */
 async function leavesLondon(amy) {
@@ -29,9 +37,37 @@ async function callsForHelp(amy) {
   await (await dials(amy, "112")).leaves(amy);
 }
 
+/** Amy saves the first page of her script, and types into the second. */
+async function beginsTheScript(amy) {
+  await amy.type("Name", "Ann Archer");
+  await amy.page.keyboard.press("Enter");
+  await amy.type("Wish", "a new phone");
+}
+
+/** After the merge, the majority has all that was saved while the site was alone. */
+async function finishesTheScript(amy) {
+  for (const site of [FRA, MIL]) await ask("link", LON, site, 0);
+  await ask("firewall", "delete table ip home");
+  await until("lon has merged", async () => {
+    const status = await tandem("cluster status", LON).catch(() => {});
+    return status && !status.as_of.alone;
+  });
+  await amy.page.reload();
+  assert.equal(await amy.page.getByLabel("Wish", { exact: true }).inputValue(), "a new phone");
+  await amy.press("Back");
+  assert.equal(await amy.page.getByLabel("Name", { exact: true }).inputValue(), "Ann Archer");
+  await amy.press("Next");
+  await amy.sees("Wish");
+  await amy.press("Next");
+  await amy.page.locator(".script").waitFor({ state: "detached" });
+}
+
 await play(async () => {
   await SipEnd.outsider("112");
   await hire("amy", LON, NUMBER);
+  writeFileSync("script.toml", SCRIPT);
+  await tandem(`config apply ${process.cwd()}/script.toml --yes`);
+  await tandem("queue set for-amy --script order");
   const amy = await beginShift("amy");
 
   for (const site of [FRA, MIL]) await ask("kill site", site);
@@ -57,7 +93,11 @@ await play(async () => {
   await until("amy's line is in London", async () => (await relaysOf(amy))[0] === "lon-1");
   const caller = await takesCall(amy, LON, NUMBER);
   await holds(amy, caller);
+  await beginsTheScript(amy);
   await reloads(amy, caller);
+  await amy.sees("Not saved yet");
   await caller.leaves(amy);
+  await amy.sees(/^Saved$/);
   await callsForHelp(amy);
+  await finishesTheScript(amy);
 });

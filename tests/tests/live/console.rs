@@ -1,6 +1,7 @@
 //! The console in a real browser. This file sets the centers up, and the scripts in `console/tests` play the people.
 
 mod browsers;
+mod forms;
 
 use std::{
     fs,

@@ -216,7 +216,8 @@ async fn a_call_outlives_floods_and_losses() {
     stage.center.close().await;
 }
 
-// Goal: without a majority a browser calls 112, also after a reload. At a site that serves alone it takes and holds calls.
+// Goal: without a majority a browser calls 112, also after a reload. At a site that serves alone it takes and holds calls,
+// and saves a script whose answers are still there after the merge.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_browser_needs_no_majority() {
     let mut stage = Stage::open(prepare(Timing::BETWEEN_CITIES)).await;
