@@ -1,7 +1,9 @@
 //! `tandem demo`: three sites on loopback, with a busy center of test callers and agents.
 
 mod campaign;
+mod forms;
 mod past;
+mod past_forms;
 mod sites;
 mod staff;
 
@@ -39,9 +41,10 @@ use super::{
 };
 
 /// What the center gets besides its files. Spaces part the words.
-const FURNISHING: [&str; 11] = [
-    "queue set sales --display-name Sales --record always --record-percent 25 --record-keep-days 1",
-    "queue set support --display-name Support",
+const FURNISHING: [&str; 12] = [
+    "queue set sales --display-name Sales --record always --record-percent 25 --record-keep-days 1 --script sales-call",
+    "queue set support --display-name Support --survey after-call",
+    "queue set website --script sales-call",
     "queue set billing --display-name Billing",
     "queue set returns --display-name Returns",
     "alert put long-waits --when longest-wait --amber 30 --red 60",
@@ -145,7 +148,7 @@ async fn found(place: &Place, password: &str) -> Result<String> {
         .collect();
     fs::write(
         place.dir.join("center.toml"),
-        format!("{}{numbers}{}", crowd::CENTER, staff::document()?),
+        format!("{}{numbers}{}{}", crowd::CENTER, staff::document()?, forms::DOCUMENT),
     )?;
     fs::write(place.dir.join("password"), password)?;
     place.tandem(&["config", "apply", "center.toml", "--yes"]).await?;
@@ -160,6 +163,7 @@ async fn found(place: &Place, password: &str) -> Result<String> {
     }
     campaign::found(place).await?;
     let session = session(place)?;
+    forms::put_articles(&session).await?;
     for name in staff::agents().into_iter().map(|agent| agent.name).chain([SUPERVISOR.to_owned()]) {
         let request =
             api::SetPasswordRequest { name, password: password.to_owned(), ..<_>::default() };
@@ -207,6 +211,7 @@ async fn keep_busy(
 ) -> Result<()> {
     until_all_take_calls(place).await?;
     let (agents, session) = (staff::agents(), session(place)?);
+    let opened = UtcMillis(jiff::Timestamp::now().as_millisecond().try_into()?);
     let world = World::start(WorldOptions::default()).await?;
     let nodes_from = |first: usize| {
         (0..SITES.len())
@@ -282,5 +287,6 @@ async fn keep_busy(
         nodes.join(","),
     );
     output::print(Form::Table, &(), |()| invitation)?;
+    tokio::spawn(forms::review_first_calls(session, opened));
     crowd::call_for_ever(trunks, at_work, random_u64()).await
 }

@@ -32,6 +32,7 @@ use tandem_routing::{
 };
 
 use super::{
+    past_forms::PastForms,
     sites::{self, SITES},
     staff::{self, Agent},
 };
@@ -89,6 +90,7 @@ fn make_up(state: &State, now: UtcMillis) -> Result<Vec<Row>> {
         agents: staff::agents(),
         dice: ChaCha8Rng::seed_from_u64(1),
         contacts: 0,
+        forms: PastForms::new(state, now)?,
         rows: Vec::new(),
     };
     for quarter in (now.0 / day_ms).saturating_sub(DAYS) * (day_ms / quarter_ms)..now.0 / quarter_ms
@@ -117,6 +119,7 @@ fn make_up(state: &State, now: UtcMillis) -> Result<Vec<Row>> {
         ];
         past.rows.extend(all.into_iter().flatten());
     }
+    past.rows.extend(past.forms.into_rows());
     Ok(past.rows)
 }
 
@@ -143,6 +146,7 @@ struct Past<'a> {
     agents: Vec<Agent>,
     dice: ChaCha8Rng,
     contacts: u64,
+    forms: PastForms,
     rows: Vec<Row>,
 }
 
@@ -305,6 +309,7 @@ impl Past<'_> {
             outgoing: None,
             teams,
         };
+        self.forms.add_call(contact.id, &record);
         let stored =
             EndedContact { contact, reason, ended: ClusterTime(lasted.0), record: Some(record) }
                 .stored(GROUP);

@@ -40,8 +40,12 @@ pub(super) const USERS: [(&str, &str, &str); 6] = [
         "supervisor of the team in Paris",
     ),
     ("eli", "--role engineer", "engineer"),
-    ("camille", "--role agent --right caller-numbers", "agent"),
-    (NEWCOMER, "--role agent --right caller-numbers", "agent whose phone is your browser"),
+    ("camille", "--role agent --right caller-numbers,recordings", "agent"),
+    (
+        NEWCOMER,
+        "--role agent --right caller-numbers,recordings",
+        "agent whose phone is your browser",
+    ),
     ("vic", "--role viewer", "viewer"),
 ];
 

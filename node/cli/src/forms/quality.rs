@@ -55,7 +55,7 @@ fn day(utc_ms: u64) -> String {
 }
 
 fn table(reply: &api::QualityReply) -> String {
-    let all = reply.all.iter().map(|sums| (format!("all since {}", day(sums.from_utc_ms)), sums));
+    let all = reply.all.iter().map(|sums| (format!("all from {}", day(sums.from_utc_ms)), sums));
     let weeks = reply.weeks.iter().map(|sums| (format!("week {}", day(sums.from_utc_ms)), sums));
     let teams = reply.teams.iter().map(|sums| (format!("team {}", sums.name), sums));
     let agents = reply.agents.iter().map(|sums| (format!("agent {}", sums.name), sums));
