@@ -118,6 +118,12 @@ const PACKAGES: &[Package] = &[
         wanted: &[For::Tests],
     },
     Package {
+        name: "libreoffice-calc-nogui",
+        present: || Path::new("/usr/lib/libreoffice/program/libsclo.so").exists(),
+        why: "computes exported scores again in the tests, as a second opinion",
+        wanted: &[For::Tests],
+    },
+    Package {
         name: "tshark",
         present: || program("tshark") && program("dumpcap"),
         why: "counts in the tests what really crossed the network",

@@ -18,6 +18,7 @@ mod drills;
 mod events;
 mod figures;
 mod flows;
+mod forms;
 mod history;
 mod keys;
 mod laboratory;
