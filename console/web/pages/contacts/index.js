@@ -27,6 +27,7 @@ import { chosenTeam, narrowing } from "../../lib/teams.js";
 import { card, empty, html, loaded, notice, page, panel, tabs } from "../../lib/ui.js";
 import { t } from "../../texts.js";
 import { askedAtLeast, askedDays, askedTime, dayFilters, secondsFilter, useCaller } from "./filters.js";
+import { JudgingOfRecording } from "./judging.js";
 import { contactLink, LiveContacts } from "./live.js";
 import { RecordingOf } from "./recording.js";
 import { Recordings } from "./recordings.js";
@@ -124,7 +125,7 @@ async function exportRecords(request) {
   if (hasMore) throw new Error(t.common.tooManyRows(count(RECORDS_EXPORTED_MAX)));
   if (isIncomplete) throw new Error(t.common.incomplete);
   const head =
-    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by began_utc ended_utc teams";
+    "contact tenant began ended channel caller called site queues agents waited_s talked_s billable_s end outcome note direction result placed_by began_utc ended_utc teams answers";
   const rows = records.map((row) => [
     ...[
       row.id,
@@ -146,6 +147,9 @@ async function exportRecords(request) {
     ...[row.end_reason, row.outcome, row.note, row.direction, row.result, row.placed_by],
     ...[row.began_utc_ms, row.ended_utc_ms].map((utcMs) => `${new Date(utcMs).toISOString().slice(0, 19)}Z`),
     row.teams?.join(" "),
+    Object.entries(row.answers ?? {})
+      .map(([field, answer]) => `${field}=${answer}`)
+      .join(" "),
   ]);
   saveCsv("contacts.csv", [head.split(" "), ...rows]);
 }
@@ -240,6 +244,6 @@ export function ContactsPage() {
     html`
       ${tabs({ live: t.contacts.live, ended: t.contacts.records, recordings: t.recordings.title }, tab)}
       <${tab === "live" ? Live : isRecordings ? Recordings : Records} />
-      ${id && panel(isRecordings ? t.recordings.one : t.contacts.contact, "id", html`<${isRecordings ? RecordingOf : Story} id=${id} />`)}`,
+      ${id && panel(isRecordings ? t.recordings.one : t.contacts.contact, "id", isRecordings ? html`<${RecordingOf} id=${id} /><${JudgingOfRecording} id=${id} />` : html`<${Story} id=${id} />`)}`,
   );
 }

@@ -89,6 +89,18 @@ function Reviews({ contact, agents }) {
   );
 }
 
+/**
+ * The reviews of a contact that was found by its recording.
+ * @param {{ id: string }} props
+ */
+export function JudgingOfRecording({ id }) {
+  const recording = useCall("Recordings.Show", { id, tenant: tenant() }).data;
+  // Agents of other teams and tenants stand there as a phrase.
+  const agents = [...new Set(recording?.agents)].filter((agent) => !agent.includes(" "));
+  const canBeReviewed = agents.length > 0 && recording?.state !== "recording" && may("Reviews.Open");
+  return canBeReviewed && html`<${Reviews} key=${id} contact=${id} agents=${agents} />`;
+}
+
 /** @param {{ story: Explanation }} props */
 export function Judging({ story }) {
   const [{ id = "", state = "" } = {}, agents] = [story.contact, agentsWhoTalked(story)];
