@@ -28,6 +28,8 @@ pub enum Fact {
     Saved(Saving),
     /// The caller was erased, and with them the answers and attributes of all other facts.
     Erased,
+    /// An agent has got the contact in a queue without a script, and goes on with the last one.
+    Continued(Continuation),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +40,14 @@ pub struct Beginning {
     pub utc: UtcMillis,
     /// Kept here, because those of a lead are gone when the call ends.
     pub attributes: Answers,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Continuation {
+    pub served: Served,
+    pub utc: UtcMillis,
+    /// The agent's, for the attribute.
+    pub display_name: String,
 }
 
 /// Who has had a contact, and where.
@@ -131,17 +141,29 @@ impl Fillings {
     /// Folds a contact's facts, given in the order of their keys.
     #[must_use]
     pub fn of(facts: impl IntoIterator<Item = Fact>) -> Self {
-        let (mut beginnings, mut savings, mut is_erased) = (Vec::new(), Vec::new(), false);
+        let (mut fillings, mut savings, mut is_erased) = (Self::default(), Vec::new(), false);
+        let mut facts = Vec::from_iter(facts);
+        // A lone site's ordinals say nothing of when an agent has got the contact. Savings keep their order.
+        facts.sort_by_key(|fact| match fact {
+            Fact::Begun(Beginning { utc, .. }) | Fact::Continued(Continuation { utc, .. }) => {
+                Some(*utc)
+            }
+            Fact::Saved(_) | Fact::Erased => None,
+        });
         for fact in facts {
             match fact {
-                Fact::Begun(beginning) => beginnings.push(beginning),
+                Fact::Begun(beginning) => fillings.begin(beginning),
+                Fact::Continued(Continuation { served, display_name, .. }) => {
+                    if let Some(filling) = fillings.all.last_mut() {
+                        filling.served.push(served);
+                        filling.attributes.insert(AGENT.to_owned(), display_name);
+                    }
+                }
                 Fact::Saved(saving) => savings.push(saving),
                 Fact::Erased => is_erased = true,
             }
         }
-        beginnings.sort_by_key(|beginning| beginning.utc);
-        let mut fillings = Self { all: Vec::new(), savings: savings.len() as u32 };
-        beginnings.into_iter().for_each(|beginning| fillings.begin(beginning));
+        fillings.savings = savings.len() as u32;
         for saving in savings {
             if let Some(filling) =
                 fillings.all.iter_mut().find(|filling| filling.form == saving.form)
@@ -215,7 +237,7 @@ impl Fact {
             Self::Saved(Saving { answers, attributes, of_flows, .. }) => {
                 [answers, attributes, of_flows].into_iter().for_each(|personal| personal.clear())
             }
-            Self::Erased => {}
+            Self::Erased | Self::Continued(_) => {}
         }
     }
 

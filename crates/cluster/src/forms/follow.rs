@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use tandem_form::answer::Answers;
 use tandem_routing::{
     entity::{Contact, ContactState, contact_bytes},
-    name::Name,
     settings::form::{FormRules, Sampling},
     table::{RowChange, Was},
     time::{Millis, UtcMillis},
@@ -13,7 +12,7 @@ use tandem_routing::{
 };
 
 use super::{
-    answers::{AGENT, Beginning, CALLER, Served, Verdict},
+    answers::{AGENT, Beginning, CALLER, Continuation, Fact, Served, Verdict},
     review::{Cause, FLAGS_COUNT_MS, Flag, ReviewId},
     stored::Shelf,
 };
@@ -56,9 +55,10 @@ impl Machine {
             Some((row.tenant, self.served(row, agent)?, self.now().since(since)))
         });
         let is_new = |agent: &AgentId| talker(before) != Some(*agent);
-        let script = after
-            .zip(talker(after).filter(is_new))
-            .and_then(|(row, agent)| Some((row.tenant, self.script_for(row, agent)?)));
+        let taken = after.zip(talker(after).filter(is_new));
+        let script =
+            taken.and_then(|(row, agent)| Some((row.tenant, self.script_for(row, agent)?)));
+        let continuation = taken.and_then(|(row, agent)| self.continuation(row, agent));
         if after.is_none() {
             self.review_tasks.remove(&id);
         }
@@ -67,6 +67,11 @@ impl Machine {
         }
         if let Some((tenant, beginning)) = script {
             self.begin_form(tenant, id, beginning);
+        } else if let Some(continuation) = continuation {
+            self.shelve(
+                Shelf::answer_fact(id, 0, self.queue.counters().ordinal),
+                &Fact::Continued(continuation),
+            );
         }
     }
 
@@ -77,6 +82,26 @@ impl Machine {
             queue: latest(self.queue.queues(), &contact.queue)?.name.clone(),
             agent: own.map(|row| row.name.clone()),
             team: own.and_then(|row| self.queue.team_of(row)),
+        })
+    }
+
+    fn display_name(&self, tenant: TenantId, served: &Served) -> String {
+        let Some(agent) = &served.agent else { return String::new() };
+        self.queue.display_name_of_agent(tenant, agent).unwrap_or(agent.as_str()).to_owned()
+    }
+
+    /// `None` for a contact that cannot have begun a script before.
+    fn continuation(&self, contact: &Contact, agent: AgentId) -> Option<Continuation> {
+        if !self.passages.contains(&contact.id)
+            || self.queue.forms_of(contact.tenant).next().is_none()
+        {
+            return None;
+        }
+        let served = self.served(contact, agent)?;
+        Some(Continuation {
+            display_name: self.display_name(contact.tenant, &served),
+            served,
+            utc: self.utc_at(self.now()),
         })
     }
 
@@ -98,12 +123,6 @@ impl Machine {
                 ("reference".into(), lead.reference.clone()),
             ]);
         }
-        let spoken = |name: &Name| {
-            self.queue
-                .display_name_of_agent(contact.tenant, name)
-                .unwrap_or(name.as_str())
-                .to_owned()
-        };
         attributes.extend([
             (
                 CALLER.into(),
@@ -111,7 +130,7 @@ impl Machine {
             ),
             ("called".into(), contact.called.to_string()),
             ("queue".into(), served.queue.to_string()),
-            (AGENT.into(), served.agent.as_ref().map(spoken).unwrap_or_default()),
+            (AGENT.into(), self.display_name(contact.tenant, &served)),
         ]);
         let version = self.queue.form_named(contact.tenant, &form)?.version;
         Some(Beginning { form, version, served, utc: self.utc_at(self.now()), attributes })

@@ -57,8 +57,12 @@ pub(super) fn scorecard(
             [] => Err(Status::failed_precondition(
                 "there is no scorecard yet; make a form with purpose = \"scorecard\"",
             )),
-            _ => {
-                Err(Status::invalid_argument("there are several scorecards; name one as the form"))
+            ref several => {
+                let names =
+                    Vec::from_iter(several.iter().map(|(name, _)| name.as_str())).join(", ");
+                Err(Status::invalid_argument(format!(
+                    "there are several scorecards; name one of {names} as the form (--form)"
+                )))
             }
         };
     };

@@ -1,6 +1,7 @@
 //! `Reviews.List`.
 
 use std::{
+    collections::BTreeMap,
     ops::{ControlFlow, Range},
     time::Instant,
 };
@@ -142,7 +143,19 @@ impl Api {
             )?;
             Ok(reply)
         };
-        let (reply, incomplete) = self.read_history(read).await?;
+        let (mut reply, incomplete) = self.read_history(read).await?;
+        let mut listed: BTreeMap<ReviewId, _> = reply
+            .reviews
+            .iter_mut()
+            .filter_map(|shown| Some((shown.id.parse().ok()?, shown)))
+            .collect();
+        self.core()?.view(|replica, _| {
+            for row in replica.0.review_tasks().iter() {
+                if let Some(shown) = listed.get_mut(&row.review) {
+                    shown.task = row.task.to_string();
+                }
+            }
+        });
         Ok(api::ListReviewsReply { incomplete, ..reply })
     }
 }

@@ -11,11 +11,11 @@ use tandem_cluster::forms::{
 };
 use tandem_form::{
     form::Measure,
-    mean::{Sample, Votes},
+    mean::{Mean, Sample, Votes},
 };
 use tandem_proto::api::v1 as api;
 use tandem_raft_store::Order;
-use tandem_routing::{name::Name, time::UtcMillis};
+use tandem_routing::{command::Rejection, name::Name, time::UtcMillis};
 use tonic::Status;
 
 use super::{
@@ -29,6 +29,7 @@ use crate::{
         name_if_any,
         read::View,
         statistics::agent_figures_are_hidden,
+        tenancy::refused,
     },
     cluster::storage::{Store, forms},
 };
@@ -56,16 +57,24 @@ struct Groups {
     disputed: u64,
 }
 
+/// The true mean lies on the scale, so no margin needs to reach beyond its farther end.
+fn on_scale(lowest: f64, highest: f64) -> impl Fn(Mean) -> api::Mean {
+    move |found| {
+        let farthest = f64::max(found.mean - lowest, highest - found.mean);
+        mean(Mean { margin: found.margin.map(|margin| margin.min(farthest)), ..found })
+    }
+}
+
 impl Sums {
     fn shown(&self, name: &str, from: UtcMillis) -> api::QualitySums {
         api::QualitySums {
             name: name.to_owned(),
             from_utc_ms: from.0,
-            random: self.random.mean().map(mean),
-            chosen: self.chosen.mean().map(mean),
-            rating: self.rating.mean().map(mean),
-            csat: self.csat.mean(Measure::Csat).map(mean),
-            nps: self.nps.mean(Measure::Nps).map(mean),
+            random: self.random.mean().map(on_scale(0.0, 100.0)),
+            chosen: self.chosen.mean().map(on_scale(0.0, 100.0)),
+            rating: self.rating.mean().map(on_scale(1.0, 5.0)),
+            csat: self.csat.mean(Measure::Csat).map(on_scale(0.0, 100.0)),
+            nps: self.nps.mean(Measure::Nps).map(on_scale(-100.0, 100.0)),
             fatal: self.fatal,
         }
     }
@@ -125,6 +134,23 @@ impl Eyes {
     }
 }
 
+fn first_missing(
+    view: View<'_>,
+    [team, agent, queue, form]: [&Option<Name>; 4],
+) -> Option<Rejection> {
+    let (state, tenant) = (view.machine.queue(), view.tenant);
+    let team = team.clone().filter(|name| !state.has_team(tenant, name));
+    let agent = agent.clone().filter(|name| view.agent_named(name).is_none());
+    let queue = queue.clone().filter(|name| {
+        state.queue_named(tenant, name).is_none() || !view.sees_queue(name.as_str())
+    });
+    let form = form.clone().filter(|name| state.form_named(tenant, name).is_none());
+    team.map(Rejection::TeamMustExist)
+        .or(agent.map(Rejection::AgentMustExist))
+        .or(queue.map(Rejection::QueueMustExist))
+        .or(form.map(Rejection::FormMustExist))
+}
+
 impl Api {
     pub(super) async fn add_quality_up(
         &self,
@@ -141,6 +167,9 @@ impl Api {
         if agents_hidden && agent.is_some() {
             return Err(agent_figures_are_hidden());
         }
+        let team = name_if_any("team", &asked.team)?;
+        let missing = |view: View<'_>| Ok(first_missing(view, [&team, &agent, &queue, &form]));
+        let (_, missing) = self.look(&asked.tenant, 0, missing).await?;
         let usual_from = week_of(self.core()?.utc()).0.saturating_sub(USUAL_WEEKS * WEEK_MS);
         let (mut from_utc_ms, mut to_utc_ms) =
             (if asked.from_utc_ms == 0 { usual_from } else { asked.from_utc_ms }, asked.to_utc_ms);
@@ -184,6 +213,16 @@ impl Api {
             Ok(groups)
         };
         let (groups, incomplete) = self.read_history(read).await?;
+        // What was removed may still have figures, so a name counts as misspelt only if it has none.
+        let has_figures = |missing: &Rejection| match missing {
+            Rejection::FormMustExist(_) => {
+                groups.all.random.mean().or(groups.all.chosen.mean()).is_some()
+            }
+            _ => !groups.weeks.is_empty(),
+        };
+        if let Some(missing) = missing.filter(|missing| !has_figures(missing)) {
+            return Err(refused(missing));
+        }
         let from = UtcMillis(from_utc_ms);
         let named = |all: &BTreeMap<Name, Sums>| {
             all.iter().map(|(name, sums)| sums.shown(name.as_str(), from)).collect()

@@ -5,7 +5,7 @@ use tandem_cluster::{
     feed::{Thing, What},
     forms::{
         Article, DrawnWeek, FormCommand, Library, ReviewTask,
-        answers::{Beginning, Fact, Opinion, SavePage, Saving, Served, Verdict},
+        answers::{Beginning, Continuation, Fact, Opinion, SavePage, Saving, Served, Verdict},
         review::{
             Cause, Change, Comment, Flag, Noted, Opening, Part, ReviewChange, ReviewId,
             ReviewState, Scoring,
@@ -95,6 +95,8 @@ fn forms_keep_their_encoding() {
     let beginning =
         Beginning { form: form(), version, served: served.clone(), utc, attributes: answers("e") };
     keep(&mut samples, "fact", [Fact::Begun(beginning), Fact::Saved(saving), Fact::Erased]);
+    let continuation = Continuation { served: served.clone(), utc, display_name: "Amy".into() };
+    keep(&mut samples, "continued", [Fact::Continued(continuation)]);
     let verdicts = [
         Verdict::Rating(4),
         Verdict::Csat(Vote::For),
