@@ -50,7 +50,7 @@ fn pure_rooms_use_only_pure_libraries() {
     };
     let packages = metadata.workspace_packages();
     let packages: Vec<_> = packages.iter().filter(pure).collect();
-    assert_eq!(packages.len(), 11, "the pure rooms are found");
+    assert_eq!(packages.len(), 12, "the pure rooms are found");
     for package in packages {
         for dependency in &package.dependencies {
             let normal = dependency.kind == DependencyKind::Normal;

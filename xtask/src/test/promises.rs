@@ -28,6 +28,7 @@ const PROMISES: &[(&str, &str)] = &[
     ("[A console]", "console::the_console_outlives_its_node"),
     ("[Moving load]", "history::plans_go_by_calendars"),
     ("[Campaigns]", "conversations::campaigns::a_carrier_counts_a_campaign"),
+    ("[Scripts]", "forms::answers::answers_are_saved_and_erased"),
     ("[Forecasts]", "planning::a_planner_loses_a_site"),
     ("**Administration**", "documents::files_are_planned_applied_and_taken_back"),
     ("[Users and roles]", "access::people::a_user_signs_in"),
