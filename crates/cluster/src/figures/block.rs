@@ -154,18 +154,29 @@ impl Place {
             plain.clear();
             append(&sums, &mut plain);
             pack(&plain, &mut packed);
-            let mut block =
-                blocks.pop_if(|block| block.len() < BLOCK_BYTES_ENOUGH).unwrap_or_else(|| {
-                    let mut head = vec![FORMAT];
-                    append(&closed, &mut head);
-                    head
-                });
+            let mut block = blocks
+                .pop_if(|block| block.len() < BLOCK_BYTES_ENOUGH)
+                .unwrap_or_else(|| head(closed));
             append(&(tenant, name, &packed), &mut block);
             blocks.push(block);
         }
-        let key = |part: u16| [&self.key(group)[..], &part.to_be_bytes()].concat();
-        (0..).map(key).zip(blocks).collect()
+        (0..).map(|part| self.key_of_part(group, part)).zip(blocks).collect()
     }
+
+    /// A first block without entries, which replaces one that was stored before.
+    pub(super) fn empty_block(self, group: GroupId, closed: ClusterTime) -> (Vec<u8>, Vec<u8>) {
+        (self.key_of_part(group, 0), head(closed))
+    }
+
+    fn key_of_part(self, group: GroupId, part: u16) -> Vec<u8> {
+        [&self.key(group)[..], &part.to_be_bytes()].concat()
+    }
+}
+
+fn head(closed: ClusterTime) -> Vec<u8> {
+    let mut head = vec![FORMAT];
+    append(&closed, &mut head);
+    head
 }
 
 /// A block that is damaged, or of a format that this program does not know.

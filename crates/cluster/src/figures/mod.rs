@@ -169,7 +169,16 @@ impl Machine {
         end: ClusterTime,
     ) {
         for subject in Subject::ALL {
-            let blocks = self.blocks(Place { subject, grain: Grain::Quarter, begins, start }, end);
+            let place = Place { subject, grain: Grain::Quarter, begins, start };
+            let mut blocks = self.blocks(place, end);
+            // A corrected clock may have returned to this interval, whose breaks have then all gone to other teams.
+            if blocks.is_empty()
+                && subject == Subject::Break
+                && self.header().machine_version >= MOVED_NOTES_SINCE
+                && self.queue.has_counted_breaks(start)
+            {
+                blocks.push(place.empty_block(self.group, self.now()));
+            }
             let row = |(key, value)| RowChange { key, value: Some(value), was: Was::Present };
             self.history_rows.extend(blocks.into_iter().map(row));
         }

@@ -60,22 +60,25 @@ impl State {
         times
     }
 
+    /// True when a break has ended in this interval, or was shared between teams.
+    #[must_use]
+    pub fn has_counted_breaks(&self, start: ClusterTime) -> bool {
+        let mut rows = self.break_intervals.iter_from(&(start, TenantId(0), String::new()));
+        rows.next().is_some_and(|row| row.start == start)
+    }
+
     /// A corrected clock has moved the beginning of the running quarter, which was `before`. The new interval counts the
     /// running breaks, so the part of them that belongs to other teams moves there too.
     ///
-    /// That part moves even if earlier breaks could make up for it. Otherwise an interval that is written again could shrink
-    /// to nothing, and its stored block would not be replaced.
+    /// What earlier breaks can make up for stays, because the new interval may count less of a running break in the end.
     pub fn move_shared_breaks(&mut self, before: ClusterTime) {
         let (start, now) = (self.interval(), self.counters.now);
-        let (running, counted) = (self.running_breaks(start, now), self.breaks_in(start, now));
+        let counted = self.breaks_in(start, now);
         let rows = self.break_intervals.iter_from(&(before, TenantId(0), String::new()));
         for row in rows.take_while(|row| row.start == before).cloned().collect::<Vec<_>>() {
             let key = (row.tenant, row.name.clone());
-            let [running, counted] =
-                [&running, &counted].map(|times| times.get(&key).copied().unwrap_or_default());
-            // A break may have ended in the very entry that has corrected the clock.
             let uncovered = Millis(row.in_other_teams.0.saturating_sub(row.time.0));
-            let moved = row.in_other_teams.min(running).max(uncovered.min(counted));
+            let moved = uncovered.min(counted.get(&key).copied().unwrap_or_default());
             if moved > Millis(0) {
                 self.break_intervals.update(&row.key(), |row| row.in_other_teams.0 -= moved.0);
                 self.update_break(row.tenant, row.name, |row| row.in_other_teams += moved);
