@@ -132,7 +132,7 @@ async function supervisor(sam, call) {
   await sam.sees(`Chat ${MARKUP}`);
   assert.match(
     await exported(sam),
-    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,"'=1\+1 <b>bold<\/b>\n\(amy, .*\)",incoming,,(,[\dT:-]+Z){2},\r\n/,
+    /,'\+442079468100,8100,lon,gold,amy > bob,.*,sold,"'=1\+1 <b>bold<\/b>\n\(amy, .*\)",incoming,,(,[\dT:-]+Z){2},,\r\n/,
   );
   await sam.type("Caller", "468100");
   await sam.row("Chat").first().waitFor({ state: "detached" });
