@@ -1,15 +1,18 @@
 //! Finds the end of a greeting: a person's hello, or an answering machine's announcement and its beep.
 //!
 //! It does not tell the two apart. A short greeting is over after a short pause. A long one pauses between its sentences and before
-//! its beep, so it is over only after a long pause, or after the beep.
+//! its beep, so it is over only after a long pause, or after the beep. A person who has said much and heard nothing asks
+//! "Hello?", and that is a short greeting again.
 
 use crate::{
     g711::Codec,
     limits::{FRAME_MS, SAMPLES_PER_MS, SPEECH_LEVEL},
 };
 
-/// A greeting that has lasted longer than this is a machine's.
-const SHORT_GREETING_MS: u32 = 1_500;
+/// A greeting that has lasted longer than this is a machine's. A person who says their name takes about two seconds.
+const SHORT_GREETING_MS: u32 = 2_400;
+/// A sound up to this length behind a pause is a person's question, because a machine speaks in sentences.
+const QUESTION_MS_MAX: u32 = 800;
 const PAUSE_AFTER_SHORT_MS: u32 = 1_000;
 /// Also where nothing has been heard at all.
 const PAUSE_AFTER_LONG_MS: u32 = 2_500;
@@ -21,6 +24,8 @@ const BEEP_MS_MIN: u32 = 100;
 pub(crate) struct Greeting {
     /// From its first sound to its latest.
     spoken_ms: u32,
+    /// The same since the latest pause that would have ended a short greeting.
+    sentence_ms: u32,
     /// Since the latest sound.
     silent_ms: u32,
     /// How long that sound has been one tone.
@@ -37,6 +42,11 @@ impl Greeting {
         let length_ms = samples.len() as u32 / SAMPLES_PER_MS;
         let since_ms = if self.spoken_ms == 0 { 0 } else { self.silent_ms };
         self.spoken_ms = self.spoken_ms.saturating_add(since_ms.max(length_ms));
+        self.sentence_ms = if since_ms < PAUSE_AFTER_SHORT_MS {
+            self.sentence_ms.saturating_add(since_ms.max(length_ms))
+        } else {
+            length_ms
+        };
         self.silent_ms = 0;
         if is_tone(&samples) {
             self.tone_ms = self.tone_ms.saturating_add(length_ms);
@@ -54,6 +64,7 @@ impl Greeting {
         let pause_ms = match self.spoken_ms {
             _ if self.tone_ms >= BEEP_MS_MIN => PAUSE_AFTER_BEEP_MS,
             1..=SHORT_GREETING_MS => PAUSE_AFTER_SHORT_MS,
+            _ if (1..=QUESTION_MS_MAX).contains(&self.sentence_ms) => PAUSE_AFTER_SHORT_MS,
             _ => PAUSE_AFTER_LONG_MS,
         };
         self.silent_ms >= pause_ms
@@ -107,6 +118,13 @@ mod tests {
     fn a_hello_is_over_after_a_second_and_a_silent_line_later() {
         assert_eq!(end_ms(&[(SILENCE, 400), (VOICE, 600)]), 1_980);
         assert_eq!(end_ms(&[]), 2_500);
+    }
+
+    #[test]
+    fn a_person_who_says_much_is_answered_too() {
+        assert_eq!(end_ms(&[(VOICE, 1_800)]), 2_780);
+        let hello = [(SILENCE, 2_000), (VOICE, 400)];
+        assert_eq!(end_ms(&[&[(VOICE, 3_000)][..], &hello, &hello].concat()), 6_380);
     }
 
     #[test]
