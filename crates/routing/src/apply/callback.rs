@@ -7,7 +7,7 @@
 use crate::{
     command::{Event, Rejection, Reply, check},
     entity::{Callback, Channel, Contact, ContactState, EndReason, Unreached, WorkItem, WorkState},
-    ids::{AgentId, ContactId, OfferNumber, QueueId},
+    ids::{AgentId, ContactId, OfferNumber, QueueId, TenantId},
     limits::OFFER_BACKSTOP_MS,
     name::{CallerNumber, Name},
     state::State,
@@ -71,6 +71,27 @@ impl State {
         }
         let id = self.index.callbacks.get(&(called.clone(), caller.clone()))?;
         self.contacts.get(id)
+    }
+
+    /// The contacts of a tenant that wait to be called back, each with its number.
+    pub fn callbacks_of(
+        &self,
+        tenant: TenantId,
+    ) -> impl Iterator<Item = (&CallerNumber, &Contact)> {
+        let all = self.index.callbacks.iter();
+        all.filter_map(|((_, to), id)| Some((to, self.contacts.get(id)?)))
+            .filter(move |(_, contact)| contact.tenant == tenant)
+    }
+
+    /// True for a caller who had waited past their queue's target when they asked to be called back.
+    #[must_use]
+    pub fn asked_late_for_callback(&self, contact: &Contact) -> bool {
+        let (Some(callback), Some(queue)) = (&contact.callback, self.queues.get(&contact.queue))
+        else {
+            return false;
+        };
+        self.goes_by(SAFE_DEFAULTS_SINCE)
+            && contact.waited(callback.asked) > queue.rules.answer_within
     }
 
     /// A caller with a pending callback has called again. They get their old place, and the agent who was
@@ -140,6 +161,8 @@ impl State {
         let ContactState::Calling { agent, offer, .. } = contact.state else { return };
         let (queue, ingress, since) = (contact.queue, contact.ingress, self.counters.now);
         let is_placed = contact.is_placed();
+        // Their wait counts only now, because it also counts if they are not reached, or call again.
+        let has_waited_in_vain = self.asked_late_for_callback(contact);
         self.forget_callback(id);
         self.update_contact(id, |row| {
             row.state = ContactState::Connected { agent, offer, since };
@@ -148,7 +171,10 @@ impl State {
         });
         self.remember(id, agent);
         if !is_placed {
-            self.count_for(id, queue, |row, _| row.called_back += 1);
+            self.count_for(id, queue, |row, _| {
+                row.called_back += 1;
+                row.ended_waiting += u32::from(has_waited_in_vain);
+            });
         }
         if let Some(site) = self.agents.get(&agent).map(|row| row.site)
             && !is_placed

@@ -53,6 +53,7 @@ pub struct QueueInterval {
     /// Abandoned contacts that waited no longer than five seconds.
     pub abandoned_short: u32,
     /// Contacts that ended while they waited for another reason: the longest wait, a late exit key, an operator, a loss.
+    /// A caller who has asked late for a callback counts here too, beside `called_back`.
     pub ended_waiting: u32,
     /// Callers whom the log took in too late: they had left. They count as offered too.
     pub turned_away: u32,
@@ -300,8 +301,8 @@ impl QueueInterval {
         let in_time = u64::from(self.answered_in_time) + u64::from(self.abandoned_in_time);
         let came = [self.offered, self.overflowed_in, self.requeued].map(u64::from);
         let left = u64::from(self.overflowed_out) + u64::from(self.callbacks);
-        // Some have begun to wait in the interval before, or have called again after they asked for a callback.
-        let ended = u64::from(self.answered) + u64::from(self.abandoned);
+        // Some have begun to wait in the interval before. Some have asked for a callback late, or have called again.
+        let ended = [self.answered, self.abandoned, self.ended_waiting].map(u64::from).iter().sum();
         ppm(in_time, came.iter().sum::<u64>().saturating_sub(left).max(ended).max(in_time))
     }
 
@@ -404,6 +405,8 @@ mod tests {
         assert_eq!(row.service_level_2_ppm(), Some(600_000));
         let with_callback = QueueInterval { offered: 6, callbacks: 1, ..row.clone() };
         assert_eq!(with_callback.service_level_2_ppm(), Some(600_000));
+        let with_late_callback = QueueInterval { ended_waiting: 2, ..with_callback };
+        assert_eq!(with_late_callback.service_level_2_ppm(), Some(500_000));
         assert_eq!(row.speed_of_answer(), Some(Millis(13_333)));
         assert_eq!((row.handle_time(), row.ring_time()), (Some(Millis(60)), Some(Millis(2_000))));
         assert_eq!(row.abandoned_ppm(), Some(200_000));

@@ -10,7 +10,7 @@ use tandem_cluster::{
 };
 use tandem_routing::{
     command::Event,
-    entity::{ContactState, EndReason, QueueInterval},
+    entity::{Contact, ContactState, EndReason, QueueInterval},
     ids::{ContactId, OfferNumber},
     versions::{MERGED_FEATURES_SINCE, SAFE_DEFAULTS_SINCE},
 };
@@ -36,6 +36,10 @@ pub struct Figures {
     contested_of_old: BTreeSet<ContactId>,
     /// Calls that a merge has brought back after the cluster had counted their end. Their second end must not count.
     ended_before: BTreeSet<ContactId>,
+    /// Callers who have asked late for a callback, and are being called.
+    calling_late: BTreeSet<ContactId>,
+    /// How many of them were reached. Their wait counts as ended, although their contact goes on.
+    reached_late: u32,
 }
 
 impl Figures {
@@ -91,6 +95,9 @@ impl Figures {
                 self.queued_uncontested.insert(*contact);
             }
             match event {
+                Event::ContactConnected { contact, .. } if !machine.is_alone() => {
+                    self.reached_late += u32::from(self.calling_late.remove(contact));
+                }
                 Event::ContactEnqueued(contact) if machine.is_alone() => {
                     _ = self.queued_alone.insert(*contact)
                 }
@@ -100,6 +107,15 @@ impl Figures {
                 }
                 _ => {}
             }
+        }
+        if !machine.is_alone() {
+            let is_late = |row: &&Contact| {
+                matches!(row.state, ContactState::Calling { .. })
+                    && !row.is_placed()
+                    && machine.queue().asked_late_for_callback(row)
+            };
+            self.calling_late =
+                machine.queue().contacts().iter().filter(is_late).map(|row| row.id).collect();
         }
     }
 
@@ -154,6 +170,7 @@ impl Figures {
         // Such a merge also drops the figures of a wait that only the cluster has had, and leaves its record.
         let dropped_max = self.unqueued_alone.intersection(&self.contested_of_old).count() as u32;
         let left = sums.abandoned + sums.ended_waiting + sums.turned_away + sums.overflowed_out;
+        let left = left.saturating_sub(self.reached_late);
         let left_min = left_waiting + sums.overflowed_in;
         let rules = [
             ("offered", sums.offered, sums.offered.clamp(offered_min, offered_max), missed_max),

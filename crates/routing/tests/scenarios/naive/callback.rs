@@ -98,10 +98,12 @@ impl Judge {
         let Some(row) = self.contacts.get_mut(&id) else { return };
         let ContactState::Calling { agent, offer, .. } = row.state else { return };
         row.state = ContactState::Connected { agent, offer, since: now };
-        row.callback = None;
+        let asked = row.callback.take().expect("it was being called back").asked;
         row.entered = now;
         let contact = row.clone();
+        let is_late = contact.waited(asked) > self.queues[&contact.queue].rules.answer_within;
         self.sums(contact.queue).called_back += 1;
+        self.sums(contact.queue).ended_waiting += u32::from(is_late);
         self.remember(&contact, agent);
         let site = self.agents[&agent].site;
         let sums = self.site_sums(site);
