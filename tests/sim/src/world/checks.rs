@@ -312,7 +312,8 @@ pub fn outcome(world: &mut World, envelope: &Envelope, outcome: &Outcome) {
     if envelope.epoch == Epoch(0) {
         return;
     }
-    world.checks.violations.extend(world.checks.consulting.judge(&world.log.machine, envelope));
+    let wrong = world.checks.consulting.judge(&world.log.machine, envelope, outcome);
+    world.checks.violations.extend(wrong);
     if let Command::NodeLost { node, epoch, evidence: command::Evidence::LeaseExpired } =
         envelope.command
         && world.nodes[&node.0]

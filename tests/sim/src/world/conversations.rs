@@ -7,10 +7,10 @@ use tandem_callcontrol::io::Source;
 use tandem_cluster::{
     calls::{
         conference::Company,
-        conversation::{Purpose, Stage},
+        conversation::{AgentRequest, Purpose, Stage},
         leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
     },
-    command::{Command, Envelope, LegEnd},
+    command::{Command, Envelope, LegEnd, Outcome},
     ids::{ContactId, LegId},
     limits::PARTIES_MAX,
     machine::Machine,
@@ -276,7 +276,22 @@ impl Consulting {
     }
 
     /// An agent who is cut off during a consultation gives their caller to nobody.
-    pub(super) fn judge(&self, machine: &Machine, envelope: &Envelope) -> Option<String> {
+    pub(super) fn judge(
+        &mut self,
+        machine: &Machine,
+        envelope: &Envelope,
+        outcome: &Outcome,
+    ) -> Option<String> {
+        // An earlier command of the same entry may have ended the consultation.
+        if let (
+            Command::Converse { contact, ask: AgentRequest::Join | AgentRequest::Complete },
+            Ok(_),
+        ) = (&envelope.command, outcome)
+        {
+            self.before.retain(|_, third| {
+                machine.legs().get(third).is_none_or(|leg| leg.contact != *contact)
+            });
+        }
         let Command::LegEnded(fact) = &envelope.command else { return None };
         let is_cut_off =
             matches!(fact.fact, LegEnd::PeerSilent | LegEnd::PeerGone | LegEnd::Failed);
