@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use tandem_routing::{
     command::{Command as QueueCommand, Event},
-    versions::{ACCESS_SINCE, INTEGRATIONS_SINCE},
+    versions::{ACCESS_SINCE, INTEGRATIONS_SINCE, SAFE_DEFAULTS_SINCE},
 };
 
 use crate::{
@@ -192,7 +192,33 @@ impl Machine {
             .configuration
             .iter()
             .filter(|row| [tenant, TenantId::CLUSTER].contains(&row.tenant));
-        is_remembered && counting.all(|row| row.last <= version)
+        is_remembered
+            && counting.all(|row| {
+                row.last <= version || self.changes_only_other_tenants(row, tenant, version)
+            })
+    }
+
+    /// True when this run has changed nothing but the settings of other tenants since a version. Only the files of the
+    /// default tenant have those.
+    fn changes_only_other_tenants(
+        &self,
+        row: &ConfigurationVersion,
+        tenant: TenantId,
+        version: u64,
+    ) -> bool {
+        let (Made::Singly { latest }, Some(own)) = (&row.made, self.queue.tenants().get(&tenant))
+        else {
+            return false;
+        };
+        let changes = (row.last - version.max(row.first - 1)) as usize;
+        let is_of_another = |what: &String| {
+            let named = what.strip_prefix("tenant ").and_then(|rest| rest.split(' ').next());
+            named.is_some_and(|name| name != own.name.as_str())
+        };
+        tenant != TenantId::DEFAULT
+            && self.header().machine_version >= SAFE_DEFAULTS_SINCE
+            && (changes <= latest.len() || latest.len() < CONFIGURATION_NAMES_KEPT)
+            && latest.iter().rev().take(changes).all(is_of_another)
     }
 
     /// The version of the configuration that is in force; 0 before anything was configured.
