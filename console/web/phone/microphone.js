@@ -1,4 +1,4 @@
-// The chosen microphone and speaker. The microphone is open only while a call rings or talks.
+// The chosen microphone and speaker. Where the browser allows it, the microphone is open only while a call rings or talks.
 
 import { ofBrowser } from "./storage.js";
 
@@ -6,6 +6,9 @@ import { ofBrowser } from "./storage.js";
 /** @typedef {"" | "micDenied" | "micMissing" | "micBusy" | "micMuted"} MicrophoneProblem */
 
 const AGAIN_MS = 2_000;
+
+/** Firefox and Safari open no microphone for a tab behind another, so that tab could take no call. Only Chromium has this field. */
+export const OPENS_ONLY_IN_FRONT = !("userAgentData" in navigator);
 
 /** Empty for the system's own choice. @param {Device} device */
 export const chosen = (device) => ofBrowser.getItem(`tandem.${device}`) ?? "";

@@ -4,7 +4,7 @@
 // what is missing, so a request that is lost with its node is made again at the next.
 
 import { Lines } from "./lines.js";
-import { chosen, Microphone } from "./microphone.js";
+import { chosen, Microphone, OPENS_ONLY_IN_FRONT } from "./microphone.js";
 import { ofTab } from "./storage.js";
 
 /** @import { LineCall, LinesState } from "../../api" */
@@ -158,8 +158,8 @@ export class Phone {
     const { ringing, talking } = isElsewhere ? {} : this.#calls(nowMs);
     for (const line of this.#lines.ready) line.namedMs = line.name === talking?.lines[0] ? line.namedMs || nowMs : 0;
     const isMuted = !!talking && ofTab.getItem(`${this.#key} muted`) === talking.id;
-    this.#microphone.tend(!!(ringing ?? talking), nowMs);
-    if (this.#microphone.track) this.#microphone.track.enabled = !isMuted;
+    this.#microphone.tend(!!(ringing ?? talking) || OPENS_ONLY_IN_FRONT, nowMs);
+    if (this.#microphone.track) this.#microphone.track.enabled = !!(ringing ?? talking) && !isMuted;
 
     const carrying = talking && this.#lineOf(talking, nowMs);
     // Without a microphone the agent is not to get calls. An emergency call needs its line all the same.
