@@ -20,6 +20,50 @@ export const SIGNED_OUT = "tandem.signed-out";
 /** @param {SignInReply} reply */
 const begin = ({ token, identity }) => identity && keepSession({ token, identity });
 
+/** Providers show no page in a frame, and a frame on another site has a storage of its own. */
+const IS_IN_FRAME = window.top !== window;
+const LOOK_EVERY_MS = 200;
+
+/**
+ * What the provider has answered, once it has sent the window back to this node.
+ * @param {Window} popup
+ */
+function answerIn(popup) {
+  try {
+    const answer = new URLSearchParams(popup.location.search);
+    return answer.has("state") ? answer : undefined;
+  } catch (error) {
+    // The browser hides the address for as long as it is the provider's.
+    if (error instanceof DOMException && error.name === "SecurityError") return undefined;
+    throw error;
+  }
+}
+
+async function signOnInWindow() {
+  // A browser opens a window only during the click.
+  const popup = open("", "_blank", "popup,width=520,height=680");
+  if (!popup) throw new Error(t.signIn.windowBlocked);
+  try {
+    const request = { web_url: location.origin, asks_again: SIGNED_OUT in localStorage };
+    const { url, ticket } = await once("Sessions.BeginSignOn", request);
+    popup.location.assign(url);
+    for (; !popup.closed; await new Promise((wake) => setTimeout(wake, LOOK_EVERY_MS))) {
+      const answer = answerIn(popup);
+      if (answer) return await finish(ticket, answer.get("code") ?? "", answer.get("error") ?? "");
+    }
+    throw new Error(t.signIn.windowClosed);
+  } finally {
+    popup.close();
+  }
+}
+
+/** @type {(ticket: string, code: string, error: string) => Promise<void>} */
+const finish = async (ticket, code, error) => {
+  if (!code) throw new Error(t.signIn.providerRefused(error));
+  begin(await once("Sessions.FinishSignOn", { ticket, code }));
+  localStorage.removeItem(SIGNED_OUT);
+};
+
 async function signOn() {
   const request = { web_url: location.origin, for_console: true, asks_again: SIGNED_OUT in localStorage };
   const { url, ticket } = await once("Sessions.BeginSignOn", request);
@@ -32,9 +76,7 @@ async function finishSigningOn() {
   sessionStorage.removeItem(BEGUN);
   replace(begun?.address || "#/");
   if (!begun) throw new Error(t.signIn.notBegun);
-  if (!code) throw new Error(t.signIn.providerRefused(error));
-  begin(await once("Sessions.FinishSignOn", { ticket: begun.ticket, code }));
-  localStorage.removeItem(SIGNED_OUT);
+  await finish(begun.ticket, code, error);
 }
 
 export function SignIn() {
@@ -67,7 +109,7 @@ export function SignIn() {
         <span class="brand"><img src="/icon.svg" alt="" />Tandem</span>
         <h1>${t.signIn.title}</h1>
         ${wasEnded.value && notice(t.signIn.sessionEnded)}
-        ${form({ submit: t.signIn.title, run, beside: ways.data?.sign_on && action(t.signIn.signOn, signOn) }, fields)}
+        ${form({ submit: t.signIn.title, run, beside: ways.data?.sign_on && action(t.signIn.signOn, IS_IN_FRAME ? signOnInWindow : signOn) }, fields)}
       </div></div>
     </main>`;
 }

@@ -16,6 +16,8 @@ export const signIn = {
   sessionEnded: "Ihre Sitzung ist beendet. Melden Sie sich in diesem Tab wieder an, dann sind Ihre Eingaben noch da.",
   signOn: "Mit Single Sign-on anmelden",
   tenantHint: "Nur ausfüllen, wenn Ihnen einer genannt wurde.",
+  windowBlocked: "Der Browser hat das Fenster für die Anmeldung blockiert. Erlauben Sie Pop-ups für diese Seite.",
+  windowClosed: "Das Fenster für die Anmeldung wurde geschlossen, oder diese Seite darf es nicht erreichen.",
 };
 
 /** @type {Texts["account"]} */

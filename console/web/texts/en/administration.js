@@ -17,6 +17,8 @@ export const signIn = {
   sessionEnded: "Your session has ended. Sign in again in this tab, and what you have typed is still there.",
   signOn: "Use single sign-on",
   tenantHint: "Leave it empty unless you were given one.",
+  windowBlocked: "The browser has blocked the window for the sign-on. Allow pop-ups for this page.",
+  windowClosed: "The window for the sign-on was closed, or this page may not reach it.",
 };
 
 export const account = {
