@@ -84,17 +84,22 @@ fn a_recording_waits_for_the_built_in_notice() {
     assert!(sim.machine.recordings().get(&contact).unwrap().about.was_told);
 }
 
+fn center_that_calls_out(is_private: bool) -> Sim {
+    let mut sim = Sim::center();
+    outbound_trunk(&mut sim, 1);
+    set(&mut sim, Kind::Queue, "sales", "outside_numbers", Value::List(vec!["+44".into()]));
+    record_untold(&mut sim);
+    if !is_private {
+        set(&mut sim, Kind::Queue, "sales", "record_private_hold", Value::Flag(false));
+    }
+    sim
+}
+
 // Goal: a caller on hold, or with an outside party alone, is recorded only where the queue has asked for that.
 #[test]
 fn only_talk_with_the_center_is_recorded() {
     for is_private in [true, false] {
-        let mut sim = Sim::center();
-        outbound_trunk(&mut sim, 1);
-        set(&mut sim, Kind::Queue, "sales", "outside_numbers", Value::List(vec!["+44".into()]));
-        record_untold(&mut sim);
-        if !is_private {
-            set(&mut sim, Kind::Queue, "sales", "record_private_hold", Value::Flag(false));
-        }
+        let mut sim = center_that_calls_out(is_private);
         let contact = talking(&mut sim);
         ask(&mut sim, contact, AgentRequest::Hold).unwrap();
         assert_eq!(is_captured(&sim, contact), !is_private);
@@ -113,13 +118,7 @@ fn only_talk_with_the_center_is_recorded() {
 #[test]
 fn a_recording_pauses_while_an_outside_party_is_joined() {
     for is_private in [true, false] {
-        let mut sim = Sim::center();
-        outbound_trunk(&mut sim, 1);
-        set(&mut sim, Kind::Queue, "sales", "outside_numbers", Value::List(vec!["+44".into()]));
-        record_untold(&mut sim);
-        if !is_private {
-            set(&mut sim, Kind::Queue, "sales", "record_private_hold", Value::Flag(false));
-        }
+        let mut sim = center_that_calls_out(is_private);
         let contact = talking(&mut sim);
         let number = CallerNumber::new("+441632960001");
         let outside = Target::Dialled { text: number.clone(), number };
