@@ -259,7 +259,7 @@ export interface RemovePromptRequest { tenant: string; name: string; language?: 
 export interface RemovePromptReply { }
 export interface ListCallerListsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListCallerListsReply { as_of?: AsOf; lists: CallerList[]; dial_region: string; }
-export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; do_not_call: boolean; registered: number; register_date_utc_ms: number; warnings: string[]; }
+export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; do_not_call: boolean; registered: number; register_date_utc_ms: number; warnings: string[]; oldest_register_date_utc_ms: number; }
 export interface LoadRegisterRequest { tenant: string; idempotency_key: string; load: number; begin?: RegisterBegin; part?: RegisterPart; finish?: RegisterFinish; }
 export interface RegisterBegin { list: string; date_utc_ms: number; }
 export interface RegisterPart { after: number; numbers: number[]; }
@@ -302,7 +302,7 @@ export interface ConfigExportRequest { consistency: ("CONSISTENCY_LOCAL" | "CONS
 export interface ConfigExport { as_of?: AsOf; version: number; document: string; }
 export interface WatchEventsRequest { start: ("EVENT_START_NOW" | "EVENT_START_OLDEST" | "EVENT_START_AT"); index: number; position: number; end: ("EVENT_END_NEVER" | "EVENT_END_NOW"); tenant: string; kinds: string[]; queue: string; agent: string; caller_numbers: ("CALLER_NUMBERS_HIDDEN" | "CALLER_NUMBERS_SHOWN"); }
 export interface EventBatch { as_of?: AsOf; events: Event[]; next_index: number; next_position: number; caught_up: boolean; }
-export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; lead: number; answers: Record<string, string>; review: string; }
+export interface Event { index: number; position: number; number: number; cluster_time_ms: number; utc_ms: number; tenant: string; kind: string; contact: string; queue: string; to_queue: string; agent: string; site: string; to_site: string; offer: number; caller: string; called: string; reason: string; waited_ms: number; in_queue_ms: number; ring_ms: number; talk_ms: number; place: number; came_as: number; priority: number; from: string; to: string; lasted_ms: number; queues: string[]; left_queues: string[]; thing: string; name: string; plan: number; came_as_to: number; channel: string; tries: number; to_agent: string; flow: string; step: string; rating: number; direction: string; due_utc_ms: number; emergency?: EmergencyCall; outcome: string; team: string; amount: number; lead: number; answers: Record<string, string>; review: string; reference: string; }
 export interface Flow { name: string; numbers: string[]; exit_queues: string[]; steps: FlowStep[]; }
 export interface FlowStep { name: string; does: string; callers: number; settings: string; ways: FlowWay[]; }
 export interface FlowWay { when: string; to: string; }
@@ -501,18 +501,24 @@ export interface ListCampaignsRequest { consistency: ("CONSISTENCY_LOCAL" | "CON
 export interface ListCampaignsReply { as_of?: AsOf; campaigns: Campaign[]; }
 export interface Campaign { name: string; description: string; queue: string; mode: string; state: string; notice: string; leads: number; fresh: number; waiting: number; previewed: number; ringing: number; talking: number; results: Record<string, number>; answered: number; abandoned: number; counted_since_utc_ms: number; abandoned_percent_max: number; allowance: number; answer_rate_ppm: number; mean_talk_ms: number; agents: number; automatic_agents: number; }
 export interface CampaignRequest { campaign: string; idempotency_key: string; tenant: string; }
-export interface Lead { numbers: string[]; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; attributes: LeadAttribute[]; has_opted_out: boolean; refusal: string; }
+export interface Lead { numbers: string[]; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; attributes: LeadAttribute[]; has_opted_out: boolean; refusal: string; shares_reference: boolean; }
 export interface LeadAttribute { title: string; value: string; }
-export interface AddLeadsRequest { campaign: string; leads: Lead[]; dial_region: string; tenant: string; }
-export interface ImportLeadsRequest { campaign: string; file: string; dial_region: string; dates: string; columns: string[]; time_zone: string; tenant: string; encoding: string; sheet: string; values: string[]; }
-export interface LeadsReply { added: number; left_out: Record<string, number>; remarks: LeadRemark[]; notes: string[]; opted_out: number; values: ColumnValue[]; }
+export interface AddLeadsRequest { campaign: string; leads: Lead[]; dial_region: string; tenant: string; by_reference: boolean; }
+export interface ImportLeadsRequest { campaign: string; file: string; dial_region: string; dates: string; columns: string[]; time_zone: string; tenant: string; encoding: string; sheet: string; values: string[]; by_reference: boolean; }
+export interface LeadChoice { leads: number[]; numbers: string[]; references: string[]; name: string; states: string[]; results: string[]; }
+export interface ListLeadsRequest { campaign: string; choice?: LeadChoice; page_size: number; page_token: string; tenant: string; }
+export interface ListLeadsReply { leads: CampaignLead[]; next_page_token: string; }
+export interface CampaignLead { id: number; lead?: Lead; state: string; calls: number; result: string; last_utc_ms: number; }
+export interface ChangeLeadsRequest { campaign: string; choice?: LeadChoice; dry_run: boolean; tenant: string; }
+export interface ChangeLeadsReply { chosen: number; changed: number; unknown_numbers: number[]; unknown_references: string[]; unknown_leads: number[]; }
+export interface LeadsReply { added: number; left_out: Record<string, number>; remarks: LeadRemark[]; notes: string[]; opted_out: number; values: ColumnValue[]; corrected: number; closed: number; }
 export interface ColumnValue { title: string; text: string; count: number; meaning: string; }
 export interface LeadRemark { line: number; reason: string; text: string; }
 export interface DecideLeadRequest { agent: string; contact: string; decision: string; idempotency_key: string; tenant: string; }
 export interface DeskLead { contact: string; campaign: string; stage: string; lead?: Lead; number: string; try_number: number; preview_left_ms?: number; has_machine_message: boolean; has_opted_out: boolean; }
 export interface ListAttemptsRequest { campaign: string; from_utc_ms: number; to_utc_ms: number; page_token: string; tenant: string; }
 export interface ListAttemptsReply { attempts: CampaignAttempt[]; next_page_token: string; }
-export interface CampaignAttempt { id: number; lead: number; began_utc_ms: number; number: string; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; try_number: number; mode: string; shown_number: string; ring_ms: number; lasted_ms: number; result: string; has_opted_out: boolean; agent: string; contact: string; message: string[]; }
+export interface CampaignAttempt { id: number; lead: number; began_utc_ms: number; number: string; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; try_number: number; mode: string; shown_number: string; ring_ms: number; lasted_ms: number; result: string; has_opted_out: boolean; agent: string; contact: string; message: string[]; outcome: string; }
 export interface ListFormsRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; purpose: string; }
 export interface ListFormsReply { as_of?: AsOf; forms: Form[]; }
 export interface Form { name: string; title: string; purpose: string; version: string; pages: number; fields: number; users: string[]; json: string; }
@@ -592,13 +598,16 @@ export interface Calls {
   "Callers.Show": [ShowCallersRequest, ShowCallersReply];
   "Callers.UnloadRegister": [UnloadRegisterRequest, PutReply];
   "Campaigns.AddLeads": [AddLeadsRequest, LeadsReply];
+  "Campaigns.CloseLeads": [ChangeLeadsRequest, ChangeLeadsReply];
   "Campaigns.Decide": [DecideLeadRequest, PutReply];
   "Campaigns.ImportLeads": [ImportLeadsRequest, LeadsReply];
   "Campaigns.List": [ListCampaignsRequest, ListCampaignsReply];
   "Campaigns.ListAttempts": [ListAttemptsRequest, ListAttemptsReply];
+  "Campaigns.ListLeads": [ListLeadsRequest, ListLeadsReply];
   "Campaigns.Pause": [CampaignRequest, Campaign];
   "Campaigns.PlanLeads": [ImportLeadsRequest, LeadsReply];
   "Campaigns.Remove": [CampaignRequest, PutReply];
+  "Campaigns.ReopenLeads": [ChangeLeadsRequest, ChangeLeadsReply];
   "Campaigns.Start": [CampaignRequest, Campaign];
   "Center.Watch": [WatchCenterRequest, CenterUpdate];
   "Cluster.Backup": [BackupRequest, BackupReply];

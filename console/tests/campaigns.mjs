@@ -70,6 +70,16 @@ await run(async () => {
   assert(first.includes(`,${NAME},`) && first.includes(",skipped,"), first);
   assert(second.includes(",'=1+1,"), second);
 
+  await ada.press("Leads: renewals");
+  await ada.sees(NAME);
+  await ada.checkPage();
+  await ada.type("Search for", "=1");
+  await ada.press("Search");
+  await ada.press("Call again: =1+1");
+  // They have opted out, so their new turn ends without a call.
+  await ada.press("Close");
+  await ada.sees(/Opted out\s*2/);
+
   await ada.press("Settings: renewals");
   await ada.sees("Tries and answering machines");
   await ada.checkPage();

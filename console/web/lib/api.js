@@ -166,7 +166,7 @@ export async function change(name, request) {
 
 /**
  * Asks for page after page while `each` wants more, and says whether there are more.
- * @template {"Statistics.Report" | "Contacts.Search" | "Recordings.List" | "Audit.List" | "Campaigns.ListAttempts" | "Forms.ListAnswers" | "Reviews.List"} N
+ * @template {"Statistics.Report" | "Contacts.Search" | "Recordings.List" | "Audit.List" | "Campaigns.ListAttempts" | "Campaigns.ListLeads" | "Forms.ListAnswers" | "Reviews.List"} N
  * @param {N} name
  * @param {Request<N>} request
  * @param {(page: Calls[N][1]) => boolean} each

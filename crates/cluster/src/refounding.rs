@@ -22,7 +22,6 @@ use tandem_routing::{
 use crate::{
     access::Token,
     calls::leg::EndCause,
-    campaigns::OPTED_OUT,
     command::{AdmitNode, Rejection},
     ids::{ClusterId, ContactId, DiskId, LegId, TenantId},
     later_history::ErasedSince,
@@ -191,7 +190,8 @@ impl Machine {
                     .map(|state| state.do_not_call_lists(row.tenant))
                     .concat()
             });
-            let forbids = row.list.as_str() == OPTED_OUT || forbidding.contains(&row.list);
+            let forbids = row.list.as_str() == tandem_routing::settings::campaign::OPTED_OUT
+                || forbidding.contains(&row.list);
             if forbids && self.has_tenant(row.tenant) {
                 self.queue.list_again(row.clone());
             }

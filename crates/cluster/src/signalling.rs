@@ -46,6 +46,8 @@ pub struct SipView {
     pub is_internal: bool,
     /// True while this leg rings for a call that an agent has placed.
     pub is_placed: bool,
+    /// True while this leg rings a person outside, whose refusal the log can take as an opt-out.
+    pub may_opt_out: bool,
     /// Present on a lead's leg. The law counts it from when their phone begins to ring.
     pub shortest_ring: Option<Millis>,
     /// Present on a lead's leg: their hours are known to be open until then. An entry may be committed long after its time, when
@@ -83,7 +85,7 @@ impl Leg {
         self.role == LegRole::Outside && self.invited_number() == Some(number)
     }
 
-    fn invited_number(&self) -> Option<&str> {
+    pub(crate) fn invited_number(&self) -> Option<&str> {
         self.invitation.as_ref()?.target.contact_uri.split([':', '@']).nth(1)
     }
 
@@ -140,6 +142,9 @@ impl Machine {
                 UtcMillis(row.began.0 + self.campaign_rules(row.tenant, &row.campaign).ring.0)
             }),
             asks_to_answer: self.asks_phone_to_answer(leg),
+            may_opt_out: leg.role == LegRole::Caller
+                && self.outside_legs().contains(&(leg.tenant, leg.id))
+                && self.has_campaign_guards(),
             is_placed: leg.role == LegRole::Caller
                 && self.queue.contacts().get(&leg.contact).is_some_and(|row| row.is_placed()),
             ..view

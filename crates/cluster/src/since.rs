@@ -30,13 +30,16 @@ use crate::{
         phone::{Code, PhoneCommand},
         trunk::{Health, Registration},
     },
-    campaigns::{CampaignCommand, Decision, Switch},
+    campaigns::{CampaignCommand, Decision, Switch, Wanted},
     command::{Command, DutySpec, Evidence, LegEnd, Rejection},
     drills::{DrillCommand, Kind, Step},
     forms::FormCommand,
     history::HistoryCommand,
     outgoing::{OutgoingCommand, registers::RegisterCommand, running::RunningCommand},
-    planning::{PlanningCommand, imports::ImportCommand},
+    planning::{
+        PlanningCommand,
+        imports::{Content, ImportCommand},
+    },
     prompt::{Languages, PromptCommand},
     recording::{
         RecordingCommand, Unfit,
@@ -231,6 +234,11 @@ impl Command {
                 | SavedReportCommand::SetMailServer(_) => TEAMS_SINCE,
             },
             Self::Planning { command, .. } => match **command {
+                PlanningCommand::Import(ImportCommand::Append { ref parts, .. })
+                    if parts.iter().any(|part| matches!(part.content, Content::Channel(_))) =>
+                {
+                    SAFE_DEFAULTS_SINCE
+                }
                 PlanningCommand::Set { .. }
                 | PlanningCommand::Mark(_)
                 | PlanningCommand::Remove(_)
@@ -245,12 +253,22 @@ impl Command {
                 CampaignCommand::AddLeads { .. }
                 | CampaignCommand::Switch { to: Switch::Paused | Switch::Running, .. }
                 | CampaignCommand::Remove { .. }
-                | CampaignCommand::Dial(_)
                 | CampaignCommand::Decide {
                     decision: Decision::Call | Decision::Skip | Decision::Machine,
                     ..
                 }
                 | CampaignCommand::OptOut { .. } => CAMPAIGNS_SINCE,
+                CampaignCommand::Dial(ref dial) => {
+                    let picks = dial.turns.iter().flat_map(|turn| &turn.picks);
+                    let since = picks.map(|pick| match pick.wanted {
+                        Wanted::Plainly | Wanted::Ahead => CAMPAIGNS_SINCE,
+                        Wanted::NotAtAll => SAFE_DEFAULTS_SINCE,
+                    });
+                    since.fold(CAMPAIGNS_SINCE, u16::max)
+                }
+                CampaignCommand::ChangeLeads(_) | CampaignCommand::NoteRefusals { .. } => {
+                    SAFE_DEFAULTS_SINCE
+                }
             },
             Self::Form { command, .. } => match **command {
                 FormCommand::SavePage(_)
@@ -290,6 +308,7 @@ impl Command {
                 OutgoingCommand::Running(
                     RunningCommand::Take { .. } | RunningCommand::GiveUp { .. },
                 ) => RUNNING_EMERGENCIES_SINCE,
+                OutgoingCommand::Unwanted(_) => SAFE_DEFAULTS_SINCE,
                 OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Promise { .. }
                 | OutgoingCommand::CancelPromise { .. }

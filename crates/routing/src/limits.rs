@@ -77,6 +77,9 @@ pub const CALENDAR_SOURCE_LEN_MAX: usize = 16_384;
 /// Callers in the lists of all tenants.
 /// At the limit: refused.
 pub const LISTED_CALLERS_MAX: usize = 200_000;
+/// Callers in all lists, up to which `callers add opted-out` takes further ones.
+/// At the limit: refused. No campaign has called anybody since the lists were full.
+pub const LISTED_WITH_OPT_OUTS_MAX: usize = 2 * LISTED_CALLERS_MAX;
 /// Callers in one change of a list.
 /// At the limit: refused; `tandem callers` splits longer changes.
 pub const LIST_CHANGES_MAX: usize = 1_000;

@@ -399,9 +399,16 @@ fn table(reply: &ListCallerListsReply) -> String {
         output::say(&format!("warning: {text}"));
     }
     let rows = reply.lists.iter().map(|list| {
-        let date = jiff::Timestamp::from_millisecond(list.register_date_utc_ms.cast_signed())
-            .unwrap_or_default();
-        let date = jiff::tz::TimeZone::UTC.to_datetime(date).date();
+        let day = |utc_ms: u64| {
+            let at = jiff::Timestamp::from_millisecond(utc_ms.cast_signed()).unwrap_or_default();
+            jiff::tz::TimeZone::UTC.to_datetime(at).date()
+        };
+        let (oldest, latest) = (list.oldest_register_date_utc_ms, list.register_date_utc_ms);
+        let date = if (1..latest).contains(&oldest) {
+            format!("{} to {}", day(oldest), day(latest))
+        } else {
+            day(latest).to_string()
+        };
         [
             list.name.clone(),
             list.callers.to_string(),

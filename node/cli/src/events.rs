@@ -420,6 +420,7 @@ pub(super) fn details(event: &Event) -> String {
     }
     words.extend((event.place > 0).then(|| format!("place {}", event.place)));
     words.extend((!event.outcome.is_empty()).then(|| format!("outcome {}", event.outcome)));
+    words.extend((!event.reference.is_empty()).then(|| format!("reference {}", event.reference)));
     words.extend((event.rating > 0).then(|| format!("rating {}", event.rating)));
     words.extend((event.plan > 0).then(|| format!("plan {}", event.plan)));
     words.extend(

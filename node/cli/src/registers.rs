@@ -34,6 +34,9 @@ pub(super) struct Load {
     /// Keep what was loaded into this list before. Without it, these files replace that.
     #[arg(long)]
     add: bool,
+    /// Do not ask before these files replace a register that has more than twice as many numbers.
+    #[arg(long)]
+    yes: bool,
     /// Leave out the lines that have no number, and say how many. Without it, such a line stops the load.
     #[arg(long)]
     skip_unreadable: bool,
@@ -60,6 +63,7 @@ impl Load {
             dial_region: None,
             date: None,
             add: true,
+            yes: false,
             skip_unreadable: false,
             saved,
         }
@@ -76,6 +80,16 @@ impl Load {
             if self.skip_unreadable { Unreadable::IsSkipped } else { Unreadable::Stops };
         let rules = Rules { reader, unreadable, saved: self.saved.saved_as(), is_added: self.add };
         let numbers = register_files::read(&self.files, &rules)?;
+        let before = known.lists.iter().find(|list| list.name == self.list);
+        let before = before.map_or(0, |list| list.registered);
+        if !self.add && !self.yes && before > 2 * numbers.len() as u64 {
+            output::say(&format!(
+                "{} numbers would replace the {before} of {}, and the others could be called; --add keeps them",
+                numbers.len(),
+                self.list
+            ));
+            output::confirm()?;
+        }
         let date =
             self.date.unwrap_or_else(|| TimeZone::system().to_datetime(Timestamp::now()).date());
         let midnight = TimeZone::UTC.to_timestamp(date.to_datetime(jiff::civil::Time::midnight()));

@@ -22,6 +22,8 @@ const SEPARATORS: [char; 4] = [';', '\t', ',', '|'];
 const SAMPLE_LINES: usize = 200;
 /// Lines over which one quoted cell may go on: an address, a note.
 pub(crate) const CELL_LINES_MAX: usize = 20;
+/// A part of a cell with fewer digits is no number of its own, as the area code in `030 / 1234567`.
+pub(crate) const NUMBER_DIGITS_MIN: usize = 7;
 /// A line of a list or spreadsheet.
 /// At the limit: refused.
 const LINE_BYTES_MAX: usize = 1024 * 1024;
@@ -156,12 +158,27 @@ pub(crate) fn separator(lines: &[&str], is_skipped: fn(&str) -> bool) -> Option<
 
 /// The cells of the row that begins with the first of these lines, and how many lines it takes.
 pub(crate) fn row(lines: &[&str], separator: char) -> (Vec<String>, usize) {
-    let whole = |taken: usize| Some((cells(&lines.get(..taken)?.join(" "), separator)?, taken));
+    let whole = |taken: usize| {
+        let cells = cells(&lines.get(..taken)?.join("\n"), separator)?;
+        Some((
+            if taken > 1 { cells.iter().map(|cell| on_one_line(cell)).collect() } else { cells },
+            taken,
+        ))
+    };
     // A quotation mark that nothing closes is a letter.
     (1..=CELL_LINES_MAX).find_map(whole).unwrap_or_else(|| {
         let cells = lines.first().into_iter().flat_map(|line| line.split(separator));
         (cells.map(|cell| cell.trim().to_owned()).collect(), 1)
     })
+}
+
+/// A blank takes the place of a line break in a cell. Between telephone numbers it would join them, so they get a semicolon.
+pub(crate) fn on_one_line(cell: &str) -> String {
+    let is_number = |line: &str| {
+        line.chars().all(|sign| sign.is_ascii_digit() || "+()-./ ".contains(sign))
+            && line.matches(|sign: char| sign.is_ascii_digit()).count() >= NUMBER_DIGITS_MIN
+    };
+    cell.replace('\n', if cell.lines().all(is_number) { ";" } else { " " })
 }
 
 /// The cells of a line (RFC 4180); `None` when a quoted one does not end in it.

@@ -234,6 +234,7 @@ impl Api {
     ) -> Result<(), Status> {
         let (core, mut ticks) = (self.core()?, ticks::every(TICK));
         let (mut known, mut sent, mut outcomes) = (None, Instant::now(), BTreeMap::new());
+        let mut lead_in_call = None;
         loop {
             ticks.tick().await;
             // The agent may have left the team of whoever watches.
@@ -259,6 +260,9 @@ impl Api {
                     given.iter().flat_map(|given| &given.code).map(Name::as_str).collect();
                 shown.has_note = given.as_ref().is_some_and(|given| !given.note.is_empty());
                 outcomes.insert(id, given);
+            }
+            if state.lead.is_none() {
+                state.lead = self.lead_in_other_call(tenant, agent, &mut lead_in_call).await?;
             }
             let node = self.membership.config().node.name.clone();
             if sender

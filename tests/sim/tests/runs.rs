@@ -284,7 +284,10 @@ fn seeds_with_parties() {
 #[test]
 fn seeds_with_campaigns() {
     let reached = play(campaigns::FIRST_SEED + first_seed(), SEEDS / 4).overseen;
-    for what in ["dialled-ahead", "abandoned", "unknown", "machine", "played", "opt-out"] {
+    let results = ["abandoned", "unknown", "machine", "played"];
+    for what in
+        results.into_iter().chain(["dialled-ahead", "opt-out", "lead-closed", "lead-reopened"])
+    {
         assert!(reached.contains(what), "no run has reached {what}: {reached:?}");
     }
 }

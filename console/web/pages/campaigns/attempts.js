@@ -39,6 +39,7 @@ const COLUMNS = {
   agent: (row) => row.agent,
   contact: (row) => row.contact,
   message: (row) => row.message.join(" "),
+  outcome: (row) => row.outcome,
 };
 
 /** @param {{ campaign: string }} props */

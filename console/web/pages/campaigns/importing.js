@@ -155,6 +155,13 @@ function remarksByReason({ left_out, remarks }) {
 /** @param {LeadsReply} reply */
 const countLeftOut = (reply) => Object.values(reply.left_out).reduce((sum, lines) => sum + lines, 0);
 
+/** @param {LeadsReply} reply */
+const toneOf = (reply) => (reply.added + reply.corrected === 0 ? "bad" : countLeftOut(reply) > 0 ? "warn" : "good");
+
+/** @param {LeadsReply} reply */
+const changesOfEarlier = ({ corrected, closed }) =>
+  corrected + closed > 0 && html`<p>${t.campaigns.earlierChanged(count(corrected), count(closed))}</p>`;
+
 /** The button that had the focus has gone with its form. */
 function useFocusAtFirst() {
   const own = useRef(/** @type {HTMLElement | null} */ (null));
@@ -186,7 +193,6 @@ function Plan({ plan, named, name, isOutdated, run, back }) {
   };
   const hasDoubt = plan.values.some(({ meaning }) => meaning === "unknown");
   const optOuts = plan.opted_out > 0 && t.campaigns.wouldOptOut(plan.opted_out);
-  const tone = plan.added === 0 ? "bad" : countLeftOut(plan) > 0 ? "warn" : "good";
   return form(
     {
       submit: hasDoubt || isOutdated ? t.campaigns.review : t.campaigns.import,
@@ -195,7 +201,8 @@ function Plan({ plan, named, name, isOutdated, run, back }) {
     },
     html`
     <div class="stack report" ref=${own} tabindex="-1">
-      ${hasDoubt ? verdict(t.campaigns.nameValues, "warn", false) : verdict(t.campaigns.wouldAdd(plan.added), tone, optOuts)}
+      ${hasDoubt ? verdict(t.campaigns.nameValues, "warn", false) : verdict(t.campaigns.wouldAdd(plan.added), toneOf(plan), optOuts)}
+      ${changesOfEarlier(plan)}
       <h3>${t.campaigns.columnsRead}</h3>
       ${facts(columns)}
       ${plan.values.length > 0 && html`<h3>${t.campaigns.valuesRead}</h3>${plan.values.map(value)}`}
@@ -215,10 +222,11 @@ function Report({ campaign, reply, again }) {
       ["line", "reason", "text"],
       ...reply.remarks.map(({ line, reason, text }) => [line, reason, text]),
     ]);
-  const tone = reply.added === 0 ? "bad" : leftOut > 0 ? "warn" : "good";
+
   const content = html`
     <div class="stack report" ref=${own} tabindex="-1">
-      ${verdict(t.campaigns.added(reply.added), tone, leftOut > 0 && t.campaigns.leftOut(leftOut))}
+      ${verdict(t.campaigns.added(reply.added), toneOf(reply), leftOut > 0 && t.campaigns.leftOut(leftOut))}
+      ${changesOfEarlier(reply)}
       ${remarksByReason(reply)}
     </div>`;
   const others = html`

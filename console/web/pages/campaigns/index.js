@@ -13,6 +13,7 @@ import { badge, card, empty, html, loaded, notice, page } from "../../lib/ui.js"
 import { t } from "../../texts.js";
 import { ExportForm } from "./attempts.js";
 import { Importing } from "./importing.js";
+import { Leads } from "./leads.js";
 
 /** @import { Campaign } from "../../../api" */
 /** @import { Tone, View } from "../../lib/ui.js" */
@@ -118,6 +119,7 @@ function actionsOf({ name, state, leads }) {
     ${state === "paused" && leads > 0 && may("Campaigns.Start") && action(start, () => change("Campaigns.Start", which), "primary", named(start))}
     ${state === "running" && may("Campaigns.Pause") && action(pause, () => change("Campaigns.Pause", which), "", named(pause))}
     ${may("Campaigns.ImportLeads") && opening(t.campaigns.importLeads, html`<${Importing} existing=${name} />`)}
+    ${leads > 0 && may("Campaigns.ListLeads") && seesNumbers() && opening(t.campaigns.leads, html`<${Leads} campaign=${name} />`)}
     ${may("Campaigns.ListAttempts") && seesNumbers() && opening(t.campaigns.exportAttempts, html`<${ExportForm} campaign=${name} />`)}
     ${may("Config.Export") && html`<a class="button" ...${named(t.campaigns.settings)} href=${address("configuration", { kind: "campaign", name })}>${t.campaigns.settings}</a>`}
     ${state !== "running" && may("Campaigns.Remove") && confirmed(t.common.remove, removal, "danger")}`;

@@ -49,6 +49,8 @@ export function LeadCard({ shown, agent }) {
   const [isNoted, setNoted] = useState(false);
   const hasOptedOut = isNoted || shown.has_opted_out;
   useEffect(() => {
+    // The phone goes on naming the queue of a lead who has called in.
+    if (stage === "other-call") return;
     campaignCall.set({ contact, campaign });
     return () => campaignCall.value?.contact === contact && campaignCall.set(null);
   }, [contact, campaign]);
@@ -74,7 +76,7 @@ export function LeadCard({ shown, agent }) {
       </div>
       ${facts([
         [t.words.number, lead?.name ? number : ""],
-        [t.lead.try, count(try_number)],
+        [t.lead.try, try_number > 0 ? count(try_number) : ""],
         [t.lead.reference, lead?.reference],
         [t.lead.localTime, lead && localTime(lead)],
         [t.lead.consent, lead && consent(lead)],

@@ -37,6 +37,8 @@ pub(crate) enum Fact {
     Failed(DeclineCause),
     /// The carrier knows no such number as an agent has dialled.
     WrongNumber,
+    /// The person whom we have called wants no such calls.
+    Unwanted,
     /// Dialog or media changed, or more numbers are needed.
     Report,
     /// The caller has shown that they have our 200.
@@ -181,6 +183,9 @@ impl Core {
             Fact::WrongNumber => {
                 OutgoingCommand::WrongNumber(LegFact { leg: id, epoch, fact: () }).into()
             }
+            Fact::Unwanted => {
+                OutgoingCommand::Unwanted(LegFact { leg: id, epoch, fact: () }).into()
+            }
             Fact::Report => {
                 let fact = Box::new(report(leg, ahead));
                 Command::LegReport(LegFact { leg: id, epoch, fact })
@@ -294,7 +299,9 @@ impl Core {
     fn never_taken(&mut self, leg: &mut Leg, fact: Fact) {
         match fact {
             // The log considers the leg answered, so report the failure as its end.
-            Fact::Failed(_) | Fact::WrongNumber => self.tell(leg, Fact::Ended(LegEnd::Failed)),
+            Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted => {
+                self.tell(leg, Fact::Ended(LegEnd::Failed))
+            }
             Fact::Ended(_) => leg.ownership = Ownership::Over,
             Fact::Visits => {
                 self.visit_told(leg, false);
@@ -310,7 +317,9 @@ impl Core {
             leg.reserve(reserved);
         }
         match told.fact {
-            Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber => leg.ownership = Ownership::Over,
+            Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted => {
+                leg.ownership = Ownership::Over
+            }
             Fact::GivenAway | Fact::SentHome => {
                 leg.ownership = Ownership::Lost;
                 return;
@@ -357,7 +366,7 @@ fn report(leg: &Leg, ahead: Option<Reserved>) -> Report {
 
 /// True for facts after which the log removes the leg.
 fn is_last(fact: Fact) -> bool {
-    matches!(fact, Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber)
+    matches!(fact, Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted)
 }
 
 fn is_settled(leg: &Leg) -> bool {

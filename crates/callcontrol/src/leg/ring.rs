@@ -28,8 +28,8 @@ use tandem_sip::{
         CallId, HeaderName, Host, Method, NameAddr, Request, Response, StatusCode, Uri, Via,
     },
     sdp::{
-        Capabilities, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer, offer,
-        without_keys,
+        Capabilities, Direction, LocalDescription, OfferedMedia, SdpVersionBlock, accept_answer,
+        offer, without_keys,
     },
     text::SipText,
     transaction::{CancelOutcome, Hop},
@@ -311,7 +311,7 @@ impl Core {
         leg.sip_mut().refreshed = now.instant;
         self.start_session_timer(leg);
         self.limit_length(now, leg);
-        if !self.take_answer(now, leg, &invite.offered, response) {
+        if !self.take_answer(now, leg, &invite.offered, response) || leg.has_answered_mute() {
             self.note(Note::PhoneFailed { leg: leg.id, status: Some(response.status.code()) });
             self.say_bye(now, leg, &[]);
             return self.tell(leg, Fact::Failed(DeclineCause::DeviceFailed));
@@ -401,6 +401,10 @@ impl Core {
             return self.tell(leg, Fact::Ended(LegEnd::Done));
         }
         let status = invite.refused.or(status).map(StatusCode::code);
+        // 607 is "Unwanted" (RFC 8197).
+        if status == Some(607) && leg.view.as_ref().is_some_and(|view| view.sip.may_opt_out) {
+            return self.tell(leg, Fact::Unwanted);
+        }
         if leg.is_local() && matches!(status, Some(488 | 606)) {
             self.offer_otherwise(leg.id);
         }
@@ -644,5 +648,13 @@ pub(crate) fn hop_of(core: &Core, leg: &Leg) -> Hop {
 impl Leg {
     pub(super) fn shortest_ring(&self) -> Option<Duration> {
         Some(Duration::from_millis(self.view.as_ref()?.sip.shortest_ring?.0))
+    }
+
+    /// A phone that answers by itself may keep its microphone off (RFC 5373 section 7.4). A lead would then hear silence,
+    /// in a call that does not count as abandoned.
+    fn has_answered_mute(&self) -> bool {
+        let ours = self.sip().agreed.as_ref().map(|agreed| agreed.direction);
+        self.view.as_ref().is_some_and(|view| view.sip.asks_to_answer)
+            && matches!(ours, Some(Direction::SendOnly | Direction::Inactive))
     }
 }

@@ -3,16 +3,18 @@
 use tandem_cluster::{
     campaigns::{
         CampaignCommand, CampaignRejection, Decision, Switch,
-        attempt::{Attempt, Stage},
+        attempt::{Attempt, AttemptResult, Stage},
         lead::Lead,
     },
     command::Outcome,
     ids::LegId,
+    outgoing::OutgoingCommand,
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
     name::CallerNumber,
     settings::Kind,
+    time::UtcMillis,
 };
 
 use crate::{
@@ -163,6 +165,7 @@ fn an_abandoned_call_hears_the_message() {
     world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 3_000);
     start(&mut world, "spring", r#""retry_abandoned_ms": 1000"#, vec![lead(&[ANN, "+4950100002"])]);
     until_stage(&mut world, |stage| matches!(stage, Stage::Ringing(_)));
+    world.ua("amy").plan.invited = Reaction::Rings(10);
     world.ua("amy").hang_up();
     let attempt = until_stage(&mut world, |stage| stage == Stage::Hearing);
     assert!(world.now - world.see(OUTSIDE).call().answered.unwrap() <= 2_000);
@@ -197,6 +200,131 @@ fn a_machine_gets_the_message() {
     assert!(world.sounds_of(leg_of(&attempt)).ends_with("thank-you"));
     assert_eq!(results(&world), ["machine"]);
     assert_eq!(world.log.machine.campaigns().iter().next().unwrap().period.answered, 0);
+}
+
+fn called(world: &World) -> usize {
+    world.see(OUTSIDE).calls.len()
+}
+
+fn open_leads(world: &World) -> u64 {
+    world.log.machine.campaigns().iter().map(|row| row.open_leads()).sum()
+}
+
+fn start_without_agents(world: &mut World, settings: &str, leads: Vec<Lead>) {
+    world.put_flow(
+        "note",
+        r#"{"name": "say", "say": ["thank-you"]}, {"name": "end", "hang_up": true}"#,
+    );
+    world.put_flow("offer", r#"{"name": "wait", "queue": "sales"}"#);
+    start(world, "spring", &format!(r#""mode": "agentless", {settings}"#), leads);
+}
+
+// Goal: an agent who tires of the ringing is kept for the call, and gets it if it is answered.
+#[test]
+fn an_agent_who_hangs_up_is_fetched() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Answers(100, 3_000);
+    world.ua("amy").plan.invited = Reaction::Answers(10, 300);
+    start(&mut world, "spring", r#""abandoned_percent_max": 0"#, vec![lead(&[ANN])]);
+    until_stage(&mut world, |stage| matches!(stage, Stage::Ringing(_)));
+    world.run(500);
+    world.ua("amy").hang_up();
+    assert_eq!(until_stage(&mut world, |stage| stage == Stage::Talking).result, None);
+}
+
+// Goal: 607 is an opt-out of all the person's numbers, and cancels what was promised to them (K3).
+#[test]
+fn an_unwanted_call_is_an_opt_out() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Rejects(2_000, 607);
+    let other = CallerNumber::new("+4950100002");
+    let settings = r#""retry_busy_ms": 1000, "retry_failed_ms": 1000"#;
+    start(&mut world, "spring", settings, vec![lead(&[ANN, other.expose()])]);
+    let due = UtcMillis(world.log.machine.queue().utc().unwrap().0 + 20_000);
+    let queue = Some(name("sales"));
+    let promise =
+        OutgoingCommand::Promise { tenant: TENANT, agent: None, queue, number: other.clone(), due };
+    world.command(promise.into()).unwrap();
+    world.run(40_000);
+    assert_eq!((results(&world), called(&world)), (vec!["unwanted"], 1));
+    assert!(world.log.machine.has_opted_out(TENANT, &other));
+}
+
+// Goal: the key opts out until an agent has the person, and takes them out of the line.
+#[test]
+fn the_key_opts_out_in_the_queue_behind_the_flow() {
+    let mut world = center();
+    ready(&mut world, "amy", Readiness::NotReady(None));
+    start_without_agents(&mut world, r#""flow": "offer""#, vec![lead(&[ANN])]);
+    world.expect(60_000, "they wait", |world| !world.log.machine.queue().contacts().is_empty());
+    world.run(500);
+    assert!(world.type_keys(OUTSIDE, "9", 0));
+    world.expect(20_000, "it hangs up", |world| world.log.machine.attempts().is_empty());
+    assert!(world.log.machine.has_opted_out(TENANT, &CallerNumber::new(ANN)));
+    assert!(world.log.machine.queue().contacts().is_empty());
+}
+
+// Goal: a call that ends before its flow has begun is not noted as played, and names no message.
+#[test]
+fn a_flow_that_never_began_is_not_played() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.hang_up_after = Some(100);
+    start_without_agents(&mut world, r#""flow": "note""#, vec![lead(&[ANN])]);
+    world.run(20_000);
+    assert_eq!(results(&world), ["hung-up"]);
+    assert!(world.dialling.disk.records("spring")[0].message.is_empty());
+}
+
+// Goal: a trunk that calls all numbers wrong closes no lead. A few wrong numbers are believed.
+#[test]
+fn a_broken_trunk_closes_no_lead() {
+    for (count, open) in [(5, 0), (25, 25)] {
+        let mut world = center();
+        world.ua(OUTSIDE).plan.invited = Reaction::Rejects(100, 404);
+        let leads = (0..count).map(|at| lead(&[&format!("+49501{at:05}")])).collect();
+        start_without_agents(&mut world, r#""flow": "note""#, leads);
+        world.expect(120_000, "all have had a call", |world| results(world).len() >= count);
+        assert_eq!(open_leads(&world) + world.log.machine.attempts().len() as u64, open);
+    }
+}
+
+// Goal: a campaign leaves a part of the tenant's calls to its agents.
+#[test]
+fn a_campaign_leaves_room() {
+    let mut world = center();
+    world.configure(Kind::Tenant, "default", r#"{"outside_calls_max": 4}"#);
+    world.ua(OUTSIDE).plan.invited = Reaction::Rings(100);
+    let leads = (0..9).map(|at| lead(&[&format!("+49501{at:05}")])).collect();
+    start_without_agents(&mut world, r#""flow": "note""#, leads);
+    world.run(10_000);
+    assert_eq!(called(&world), 3);
+}
+
+// Goal: a closed lead is neither called nor counted, whether it is fresh, waits or rings. Reopened, it has one turn.
+#[test]
+fn leads_are_closed_and_reopened() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Rejects(3_000, 486);
+    let leads = (0..3).map(|at| lead(&[&format!("+49501{at:05}")])).collect();
+    let settings = r#""flow": "note", "calls_max": 1, "tries_max": 2, "retry_busy_ms": 30000"#;
+    start_without_agents(&mut world, settings, leads);
+    world.expect(20_000, "the second rings", |world| called(world) == 2);
+    for id in 0..3 {
+        let close = world
+            .change_of_lead("spring", id, |found| Some(vec![found.close(AttemptResult::Closed)?]));
+        world.command(close.clone().unwrap()).unwrap();
+        assert_eq!(world.command(close.unwrap()), Err(CampaignRejection::LeadsMustBeKnown.into()));
+    }
+    world.run(5_000);
+    assert_eq!((open_leads(&world), called(&world)), (0, 2));
+    for id in 0..2 {
+        let reopen = world.change_of_lead("spring", id, |found| Some(vec![found.reopen()?]));
+        world.command(reopen.unwrap()).unwrap();
+    }
+    assert_eq!(open_leads(&world), 2);
+    world.run(120_000);
+    // The first had one try left, and the second begins anew.
+    assert_eq!((open_leads(&world), called(&world)), (0, 5));
 }
 
 // Goal: a campaign with leads to call is removed neither by a file, nor while it runs.

@@ -126,7 +126,13 @@ impl Machine {
                     self.nodes.get(&proposer.node).is_some_and(|node| self.is_apart(node));
                 self.take_turn_to_merge(site, proposer.node)?;
                 if merged.facts == *first {
-                    facts.iter().try_for_each(|fact| self.take_past(site, fact))?;
+                    for fact in facts {
+                        if let Past::OptedOut { tenant, numbers } = fact {
+                            let new = self.new_refusals(*tenant, numbers);
+                            self.cancel_calls_to(*tenant, &new, events);
+                        }
+                        self.take_past(site, fact)?;
+                    }
                     merged.facts += facts.len() as u64;
                     merged.contacts += facts.iter().filter(|fact| fact.is_contact()).count() as u64;
                     self.note_merged(site, merged);

@@ -334,7 +334,7 @@ impl Machine {
             Past::Consultation(noted) => self.take_figures(site, None, noted.figure().as_slice()),
             Past::Recorded(day) => self.count_recorded(day.clone()),
             Past::SignedOut(session) => self.remove_token(*session),
-            Past::OptedOut { tenant, numbers } => self.opt_out(*tenant, numbers),
+            Past::OptedOut { tenant, numbers } => self.list_as_opted_out(*tenant, numbers),
         }
         Ok(())
     }

@@ -539,6 +539,7 @@ fn can_be_merged(command: &Command) -> bool {
         Command::Outgoing(command) => match **command {
             OutgoingCommand::Call { .. }
             | OutgoingCommand::WrongNumber(_)
+            | OutgoingCommand::Unwanted(_)
             | OutgoingCommand::Running(_) => true,
             OutgoingCommand::Promise { .. }
             | OutgoingCommand::CancelPromise { .. }
@@ -553,6 +554,8 @@ fn can_be_merged(command: &Command) -> bool {
             CampaignCommand::AddLeads { .. }
             | CampaignCommand::Switch { .. }
             | CampaignCommand::Remove { .. }
+            | CampaignCommand::ChangeLeads(_)
+            | CampaignCommand::NoteRefusals { .. }
             | CampaignCommand::Dial(_) => false,
         },
         Command::Form { command, .. } => match **command {

@@ -1,9 +1,14 @@
 //! The steps of a campaign's call that concern several rooms.
 
-use tandem_routing::name::CallerNumber;
+use tandem_routing::{
+    command::{DeclineCause, Event},
+    name::CallerNumber,
+};
 
 use crate::{
     alone::Past,
+    calls::leg::Owner,
+    command::{LegFact, Outcome},
     ids::{ContactId, LegId, TenantId},
     machine::Machine,
 };
@@ -18,10 +23,29 @@ impl Machine {
         to
     }
 
-    pub(crate) fn opt_out_of_leg(&mut self, leg: LegId) {
+    pub(crate) fn opt_out_of_leg(&mut self, leg: LegId, events: &mut Vec<Event>) {
         if let Some(row) = self.attempt_of_leg(leg).cloned() {
-            self.opt_out_of_attempt(row);
+            self.opt_out_of_attempt(row, events);
         }
+    }
+
+    /// A person has marked our call as unwanted, whether a campaign, a callback or an agent has made it.
+    pub(crate) fn call_is_unwanted(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<()>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let leg = self.owned(proposer, fact)?;
+        let tenant = leg.tenant;
+        let numbers = Vec::from_iter(leg.invited_number().map(CallerNumber::new));
+        let refused = LegFact { leg: fact.leg, epoch: fact.epoch, fact: DeclineCause::Refused };
+        let reply = self.leg_failed(proposer, &refused, events)?;
+        match self.attempt_of_leg(fact.leg).cloned() {
+            Some(row) => self.opt_out_of_attempt(row, events),
+            None => self.opt_out(tenant, &numbers, events),
+        }
+        Ok(reply)
     }
 
     pub(crate) fn keep_opt_out_for_merge(&mut self, tenant: TenantId, numbers: &[CallerNumber]) {

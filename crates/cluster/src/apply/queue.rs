@@ -21,6 +21,7 @@ impl Machine {
         self.queue.check_letter_case(command).map_err(Rejection::Queue)?;
         let before = events.len();
         let goes_on = self.only_goes_on(command);
+        let refusals = self.refusals_in(command);
         let taken = self.queue.apply(self.group, command, events);
         if let (Err(rejection), QueueCommand::EnqueueWritten { enqueue, .. }) = (&taken, command) {
             self.queue.count_refused(&enqueue.called, rejection);
@@ -36,6 +37,9 @@ impl Machine {
         }
         if let Some(phone) = removed_phone {
             self.forget_phone(phone, events);
+        }
+        if let Some((tenant, numbers)) = refusals {
+            self.cancel_calls_to(tenant, &numbers, events);
         }
         self.release_away_agent(command, events);
         self.forget_removed_trunk(command);

@@ -35,7 +35,10 @@ pub(super) fn subjects(command: &CampaignCommand) -> (TenantId, Vec<Subject>) {
         CampaignCommand::OptOut { tenant, contact: Some(contact), .. } => {
             (tenant, named("contact", contact, [("lead", text("opt-out"))]))
         }
-        CampaignCommand::Dial(_) => return (TenantId::CLUSTER, Vec::new()),
+        // The node notes a request for changes once, however many commands it takes.
+        CampaignCommand::ChangeLeads(_)
+        | CampaignCommand::NoteRefusals { .. }
+        | CampaignCommand::Dial(_) => return (TenantId::CLUSTER, Vec::new()),
     };
     (*tenant, vec![subject])
 }

@@ -260,6 +260,7 @@ impl Machine {
                     (*tenant, self.subject_of_register(*tenant, command))
                 }
                 OutgoingCommand::WrongNumber(_)
+                | OutgoingCommand::Unwanted(_)
                 | OutgoingCommand::NoteEmergency(_)
                 | OutgoingCommand::PutRanges(_)
                 | OutgoingCommand::CallerIsRegistered(_)

@@ -3,6 +3,7 @@
 use tandem_routing::{
     command::{Command as QueueCommand, Rejection as QueueRejection},
     name::Name,
+    settings::CallCause,
     table::Table,
     trunk::Trunk,
     versions::OTHERS_TRY_SINCE,
@@ -13,6 +14,7 @@ use super::{
     trunk::{Dials, Health, Registration, TrunkLeg, TrunkPassword, TrunkReport, TrunkStatus},
 };
 use crate::{
+    campaigns::rules::share_of_campaigns,
     command::{LegFact, Outcome, Rejection, Reply},
     ids::{NodeId, SiteId, TenantId},
     limits::{DIALOG_TEXT_LEN_MAX, TRUNK_PASSWORD_BYTES_MAX},
@@ -90,9 +92,25 @@ impl Machine {
         self.calls_on(&trunk.name) < trunk.calls_max as usize
     }
 
-    pub(crate) fn has_outbound_trunk(&self) -> bool {
+    fn room_for_campaigns_on(&self, trunk: &Trunk) -> u64 {
+        share_of_campaigns(trunk.calls_max.into()).saturating_sub(self.calls_on(&trunk.name) as u64)
+    }
+
+    /// How many further calls campaigns may make on all outbound trunks.
+    pub(crate) fn trunk_room_for_campaigns(&self) -> u64 {
+        if self.has_trunk_of_a_file() {
+            return u64::MAX;
+        }
+        self.outbound_trunks_in_use().map(|trunk| self.room_for_campaigns_on(trunk)).sum()
+    }
+
+    fn outbound_trunks_in_use(&self) -> impl Iterator<Item = &Trunk> {
         let is_used = |trunk: &Trunk| self.nodes.iter().any(|node| self.uses(node, trunk));
-        self.queue.trunks().any(|trunk| trunk.outbound && is_used(trunk))
+        self.queue.trunks().filter(move |trunk| trunk.outbound && is_used(trunk))
+    }
+
+    pub(crate) fn has_outbound_trunk(&self) -> bool {
+        self.outbound_trunks_in_use().next().is_some()
     }
 
     /// The trunk for an outgoing call, and the node that makes it: of the lowest order that has room, by share.
@@ -102,8 +120,11 @@ impl Machine {
         site: SiteId,
         among: Among,
         only: Option<&Name>,
+        cause: CallCause,
     ) -> Option<(Owner, Name)> {
+        let leaves_room = cause == CallCause::Campaign && self.has_campaign_guards();
         let open = self.queue.trunks().filter(|trunk| trunk.outbound && self.has_room(trunk));
+        let open = open.filter(|trunk| !leaves_room || self.room_for_campaigns_on(trunk) > 0);
         let open = open.filter(|trunk| only.is_none_or(|only| *only == trunk.name));
         let mut trunks: Vec<(&Trunk, Owner)> = open
             .filter_map(|trunk| Some((trunk, self.caller_by(trunk, near, site, among)?)))

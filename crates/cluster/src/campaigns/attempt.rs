@@ -47,9 +47,37 @@ pub enum AttemptResult {
     Erased,
     /// No node has the lead, because a damaged backup was restored.
     Missing,
+    /// The person has marked the call as unwanted, which is their opt-out.
+    Unwanted,
+    /// An agentless call was answered, and has ended before its flow began.
+    HungUp,
+    /// A manager or a program has taken the lead out.
+    Closed,
 }
 
 impl AttemptResult {
+    pub const ALL: [Self; 19] = [
+        Self::Talked,
+        Self::Late,
+        Self::Abandoned,
+        Self::Unknown,
+        Self::Machine,
+        Self::Played,
+        Self::Busy,
+        Self::NotAnswered,
+        Self::WrongNumber,
+        Self::Failed,
+        Self::Skipped,
+        Self::Barred,
+        Self::OptedOut,
+        Self::NoConsent,
+        Self::Erased,
+        Self::Missing,
+        Self::Unwanted,
+        Self::HungUp,
+        Self::Closed,
+    ];
+
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -69,6 +97,9 @@ impl AttemptResult {
             Self::NoConsent => "no-consent",
             Self::Erased => "erased",
             Self::Missing => "missing",
+            Self::Unwanted => "unwanted",
+            Self::HungUp => "hung-up",
+            Self::Closed => "closed",
         }
     }
 
@@ -111,6 +142,8 @@ pub enum Stage {
     Hearing,
     /// Its call is being cancelled.
     Cancelled,
+    /// The person or their machine speaks, and hears the message or the flow when they have finished.
+    Greeting,
 }
 
 /// The call of an attempt.
@@ -306,11 +339,11 @@ impl Machine {
         }
     }
 
-    /// The key by which the person on this leg opts out, while they hear a message or the flow.
+    /// The key by which the person on this leg opts out, while they hear a message, the flow or the queue behind it.
     pub(crate) fn opt_out_key_of(&self, leg: LegId) -> Option<char> {
-        let row = self
-            .attempt_of_leg(leg)
-            .filter(|row| row.stage == Stage::Hearing && !row.has_opted_out)?;
+        let row = self.attempt_of_leg(leg).filter(|row| {
+            matches!(row.stage, Stage::Greeting | Stage::Hearing) && !row.has_opted_out
+        })?;
         Some(self.campaign_rules(row.tenant, &row.campaign).opt_out_key)
     }
 

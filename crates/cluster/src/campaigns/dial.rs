@@ -65,7 +65,8 @@ pub struct Pick {
     pub shifts_s: Vec<i32>,
     /// When the person was called, by any campaign of the tenant.
     pub tried: Vec<UtcMillis>,
-    /// The person was in an attempt when the leader read, so `tried` may lack its call.
+    /// The leader knows why the lead must wait: the person is in a call with the center, or was in an attempt when the
+    /// leader read, or no fresh register has their area.
     pub is_busy: bool,
     pub wanted: Wanted,
 }
@@ -77,6 +78,8 @@ pub enum Wanted {
     Plainly,
     /// Before an agent is on the line, if the limit allows it.
     Ahead,
+    /// Somebody has closed the lead, so its turn only passes.
+    NotAtAll,
 }
 
 /// How an attempt begins.
@@ -102,6 +105,17 @@ impl Campaign {
                 self.retried = retry;
                 self.waiting -= 1;
             }
+        }
+    }
+
+    /// A closed lead has not counted as waiting.
+    fn pass_closed(&mut self, place: Place) {
+        match place {
+            Place::Fresh(_) => {
+                self.fresh.0 += 1;
+                self.closed_fresh = self.closed_fresh.saturating_sub(1);
+            }
+            Place::Retry(retry) => self.retried = retry,
         }
     }
 }
@@ -141,9 +155,17 @@ impl Machine {
         if matches!(pick.place, Place::Retry(retry) if retry.due > self.now()) {
             return false;
         }
+        if pick.wanted == Wanted::NotAtAll {
+            row.pass_closed(pick.place);
+            self.campaigns.insert(row);
+            return true;
+        }
         let rules = self.campaign_rules(row.tenant, &row.name).clone();
         match (self.judge_pick(&rules, &footing, pick), &pick.lead) {
             (Verdict::Call(place), Some(lead)) => {
+                if self.is_room_promised(&row, &footing) {
+                    return false;
+                }
                 self.renew_period(&mut row, footing.utc);
                 let Some(beginning) = self.beginning(&row, &rules, pick) else { return false };
                 let id = self.queue.reserve_ordinals(1);
@@ -182,13 +204,25 @@ impl Machine {
             (Verdict::Close(result), _) => {
                 row.pass(pick.place);
                 if let Some(result) = result {
-                    self.record_without_call(&mut row, pick, result);
+                    self.record_without_call(
+                        &mut row,
+                        pick.place.lead(),
+                        pick.lead.as_ref(),
+                        result,
+                    );
                 }
             }
             (Verdict::Call(_), None) => unreachable!("an erased lead is closed"),
         }
         self.campaigns.insert(row);
         true
+    }
+
+    /// True when the agents whose phones ring will take all the room that there is. A further one would be rung in vain.
+    fn is_room_promised(&self, row: &Campaign, footing: &Footing) -> bool {
+        let summoning = self.attempts_of(row.id).filter(|other| other.stage == Stage::Summoning);
+        footing.room <= self.index.attempts.count(row.id) as u64
+            && footing.room <= summoning.count() as u64
     }
 
     /// The counts begin anew only when no call is at risk, because such a call has relied on the old ones.

@@ -21,6 +21,7 @@ use super::{
     attempt::{Cover, Stage},
     lead::{Lead, LeadId, NumberSet, Place, Progress, RetryPlace},
     pace::{Demand, HORIZON},
+    reading::Disk,
     rules::{Verdict, next_opening},
     stored::{Stored, Try},
 };
@@ -40,21 +41,10 @@ const CALLS_PER_ROUND_MAX: usize = 64;
 /// After so many failed calls in a row the trunk is at fault, and would use up the tries of all leads.
 pub const FAILURES_MAX: u32 = 20;
 /// The time between two calls then.
-const PROBE_EVERY: Millis = Millis(10_000);
-
-/// The key and the value of a row.
-pub type Row = (Vec<u8>, Vec<u8>);
+pub(super) const PROBE_EVERY: Millis = Millis(10_000);
 
 /// What only a node knows.
-pub trait Surroundings {
-    type Error;
-
-    /// Up to `most` rows of the history, with keys from `from` to before `to`.
-    ///
-    /// # Errors
-    /// When the disk cannot be read.
-    fn rows(&self, from: &[u8], to: &[u8], most: usize) -> Result<Vec<Row>, Self::Error>;
-
+pub trait Surroundings: Disk {
     /// In how many seconds a calendar's clock shows what the clock of this zone shows now. `None` if either zone is unknown.
     fn shift_s(&self, calendar: &Calendar, zone: &str, now: UtcMillis) -> Option<i32>;
 
@@ -87,6 +77,10 @@ pub struct Floor {
     pub at_work: usize,
     /// Those of them whose phones answer by themselves.
     pub automatic: usize,
+    /// Those of them who are not ready.
+    pub on_break: usize,
+    /// Logged in for the queue, with a phone, and without the skills that it requires.
+    pub unskilled: usize,
     ready: i64,
     ready_automatic: i64,
     /// Reserved agents, less the answered calls that have none.
@@ -106,11 +100,13 @@ impl Floor {
         let agents =
             staff.get(&queue).into_iter().flatten().filter_map(|id| state.agents().get(id));
         let mut queues = BTreeSet::from([queue]);
-        for agent in agents.filter(|agent| {
-            agent.tenant == row.tenant
-                && agent.is_at_work_for(Channel::Voice)
-                && agent.serves(&call)
-        }) {
+        for agent in agents
+            .filter(|agent| agent.tenant == row.tenant && agent.is_at_work_for(Channel::Voice))
+        {
+            if !agent.serves(&call) {
+                floor.unskilled += 1;
+                continue;
+            }
             floor.add_agent(machine, agent, now);
             if !agent.takes_no_more() {
                 queues.extend(agent.queues.iter());
@@ -136,6 +132,7 @@ impl Floor {
         let is_automatic = machine.answers_by_itself(agent.id);
         self.at_work += 1;
         self.automatic += usize::from(is_automatic);
+        self.on_break += usize::from(matches!(agent.work, WorkState::NotReady(_)));
         if machine.queue().is_available_for(agent, Channel::Voice) {
             self.ready += 1;
             self.ready_automatic += i64::from(is_automatic);
@@ -240,7 +237,7 @@ pub struct Survey {
 }
 
 struct NextPlaces {
-    /// The retries that are due, and then the fresh leads.
+    /// The retries that are due, and the fresh leads.
     places: Vec<(Place, Progress)>,
     /// A further retry is due by the leader's clock alone.
     is_late: bool,
@@ -358,8 +355,10 @@ impl Dialler {
             let lines = rules.calls_max.map_or(usize::MAX, |most| {
                 most.saturating_sub(machine.index.attempts.count(campaign.id))
             });
-            let room =
-                memory.room(campaign, &rules, now).min(lines).min(campaign.open_leads() as usize);
+            let room = memory
+                .room(campaign, &rules, now)
+                .min(lines)
+                .min(campaign.open_leads().min(footing.room) as usize);
             let minds_numbers = machine.header().machine_version >= SAFE_DEFAULTS_SINCE
                 && campaign.zones.contains(&None);
             let calendar = if minds_numbers { rules.hours.as_ref() } else { None };
@@ -452,9 +451,14 @@ impl Survey {
             retries.partition(|(place, _)| place.due <= self.applied);
         let fresh = (campaign.fresh.0..campaign.leads)
             .map(|lead| (Place::Fresh(LeadId(lead)), Progress::default()));
-        let places =
-            due.into_iter().map(|(place, progress)| (Place::Retry(place), progress)).chain(fresh);
-        Ok(NextPlaces { places: places.take(most).collect(), is_late: !late.is_empty() })
+        let due = due.into_iter().map(|(place, progress)| (Place::Retry(place), progress));
+        // A broken trunk is tried with the leads that have the most tries left.
+        let places = if campaign.failures >= FAILURES_MAX {
+            fresh.chain(due).take(most).collect()
+        } else {
+            due.chain(fresh).take(most).collect()
+        };
+        Ok(NextPlaces { places, is_late: !late.is_empty() })
     }
 
     fn pick<S: Surroundings>(
@@ -465,15 +469,20 @@ impl Survey {
         node: &S,
     ) -> Result<Pick, S::Error> {
         let (tenant, id) = (order.campaign.tenant, place.lead());
-        let [from, to] =
-            [id, LeadId(id.0 + 1)].map(|lead| Stored::lead(self.group, order.campaign.id, lead));
-        let stored = node
-            .rows(&from, &to, 1)?
-            .first()
-            .and_then(|(_, value)| Stored::read::<Option<Lead>>(value));
+        let is_closed =
+            node.value(&Stored::closed(self.group, order.campaign.id, id))? == Some(true);
+        let stored =
+            node.value::<Option<Lead>>(&Stored::lead(self.group, order.campaign.id, id))?;
         let is_missing = stored.is_none();
-        let lead = stored.and_then(|(_, lead)| lead);
+        let lead = if is_closed { None } else { stored.flatten() };
         let numbers = || lead.iter().flat_map(|lead| &lead.numbers);
+        // An import looks for refusals too, but another one may have noted this at the same time.
+        let mut registered = NumberSet::default();
+        for number in numbers() {
+            if node.has_refusal(self.group, tenant, number)? {
+                registered = NumberSet::ALL;
+            }
+        }
         let mut tried = BTreeMap::new();
         if let Some(longest) = order.windows.iter().map(|window| window.within).max() {
             for number in numbers() {
@@ -488,30 +497,56 @@ impl Survey {
         Ok(Pick {
             place,
             progress,
-            registered: NumberSet::default(),
+            registered,
             shifts_s: lead
                 .as_ref()
                 .and_then(|lead| order.shifts_of(lead, self.utc, node))
                 .unwrap_or_default(),
             tried: tried.into_values().rev().take(most).collect(),
             is_busy: numbers().any(|number| self.busy.contains(&(tenant, number.clone()))),
-            wanted: Wanted::Plainly,
+            wanted: if is_closed { Wanted::NotAtAll } else { Wanted::Plainly },
             is_missing,
             lead,
         })
     }
 
-    /// The leads that were read. The node must note which of their numbers a register has.
-    pub fn picks(&mut self) -> impl Iterator<Item = (TenantId, &mut Pick)> {
-        self.orders.iter_mut().flat_map(|order| {
-            let tenant = order.campaign.tenant;
-            order.picks.iter_mut().map(move |pick| (tenant, pick))
-        })
+    /// The leads that were read for each campaign. The node must note which of their numbers a register has.
+    pub fn picks(&mut self) -> impl Iterator<Item = (TenantId, &CampaignRules, &mut [Pick])> {
+        let orders = self.orders.iter_mut();
+        orders.map(|order| (order.campaign.tenant, &*order.rules, &mut order.picks[..]))
+    }
+
+    /// Lets the people wait who are in a call with the center. An index of callers would cost every call, also without a campaign.
+    fn spare_callers(&mut self, machine: &Machine) {
+        let mut wanted = BTreeSet::new();
+        for order in &self.orders {
+            let numbers =
+                order.picks.iter().flat_map(|pick| &pick.lead).flat_map(|lead| &lead.numbers);
+            wanted.extend(numbers.map(|number| (order.campaign.tenant, number)));
+        }
+        if wanted.is_empty() {
+            return;
+        }
+        let calls = machine.queue().contacts().iter().filter(|row| row.channel == Channel::Voice);
+        let in_queues = calls.map(|row| (row.tenant, &row.caller));
+        let in_flows = machine.visits().iter().filter(|row| row.in_flow_since.is_some());
+        let callers = in_queues.chain(in_flows.map(|row| (row.tenant, &row.caller)));
+        let found: BTreeSet<(TenantId, CallerNumber)> = callers
+            .filter(|caller| wanted.contains(caller))
+            .map(|(tenant, number)| (tenant, number.clone()))
+            .collect();
+        for (tenant, _, picks) in self.picks() {
+            for pick in picks {
+                let mut numbers = pick.lead.iter().flat_map(|lead| &lead.numbers);
+                pick.is_busy |= numbers.any(|number| found.contains(&(tenant, number.clone())));
+            }
+        }
     }
 
     /// `None` if there is nothing to propose.
     #[must_use]
-    pub fn propose(self, dialler: &mut Dialler, machine: &Machine) -> Option<Dial> {
+    pub fn propose(mut self, dialler: &mut Dialler, machine: &Machine) -> Option<Dial> {
+        self.spare_callers(machine);
         let (mut turns, mut bytes) = (Vec::new(), 0);
         for Order { campaign, rules, calls, picks, .. } in self.orders {
             let row = machine.campaigns().get(&(campaign.tenant, campaign.name.clone()));
@@ -521,7 +556,9 @@ impl Survey {
             let memory = dialler.memories.entry(campaign.id).or_default();
             for mut pick in picks {
                 let Some(wanted) = calls.peek() else { break };
-                pick.wanted = *wanted;
+                if pick.wanted != Wanted::NotAtAll {
+                    pick.wanted = *wanted;
+                }
                 bytes += encoded_len(&pick);
                 if bytes > COMMAND_BYTES_MAX / 2 {
                     break;

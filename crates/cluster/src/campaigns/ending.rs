@@ -1,20 +1,24 @@
 //! Counts and records an attempt, and files its lead for the next turn.
 
+use tandem_flow::trail::Personal;
 use tandem_routing::{
     Listening, command::Event, limits::FAILED_CALL_WRAP_UP_MS, settings::campaign::CampaignRules,
     time::Millis,
 };
 
 use super::{
-    Campaign, Pick,
+    Campaign,
     attempt::{Attempt, AttemptId, AttemptResult, Stage},
-    lead::{Lead, LeadId, Progress, RetryPlace},
+    dialler::{FAILURES_MAX, PROBE_EVERY},
+    lead::{Lead, LeadId, NumberSet, Progress, RetryPlace},
     stored::{Person, Record, Stored, Try},
 };
-use crate::{feed::What, figures::block::Subject, machine::Machine, outgoing::CallResult};
+use crate::{
+    feed::What, figures::block::Subject, ids::ContactId, machine::Machine, outgoing::CallResult,
+};
 
 /// The pause of a lead whose attempt was given up before its call, or whose next number is tried.
-const SOON: Millis = Millis(1_000);
+pub(super) const SOON: Millis = Millis(1_000);
 
 fn person(lead: &Lead, place: u8) -> Person {
     Person {
@@ -44,7 +48,10 @@ fn pause_after(rules: &CampaignRules, result: AttemptResult) -> Option<Millis> {
         | AttemptResult::OptedOut
         | AttemptResult::NoConsent
         | AttemptResult::Erased
-        | AttemptResult::Missing => None,
+        | AttemptResult::Missing
+        | AttemptResult::Unwanted
+        | AttemptResult::HungUp
+        | AttemptResult::Closed => None,
     }
 }
 
@@ -67,7 +74,47 @@ impl Attempt {
     }
 }
 
+/// The pause of a lead whose wrong number was the trunk's fault. It is short at first, because many such faults are.
+fn pause_after_fault(rules: &CampaignRules, progress: Progress) -> Millis {
+    if progress.tries > 1 { rules.retries.failed } else { PROBE_EVERY.min(rules.retries.failed) }
+}
+
+impl Campaign {
+    /// A trunk that is broken calls all numbers wrong. Returns the lead's next turn, which would be `next` without that doubt.
+    fn doubt_wrong_number(
+        &mut self,
+        row: &Attempt,
+        rules: &CampaignRules,
+        next: Option<(Millis, Progress)>,
+    ) -> Option<(Millis, Progress)> {
+        if row.result != Some(AttemptResult::WrongNumber) {
+            return next;
+        }
+        let as_failed = row.progress_after(rules, AttemptResult::Failed)?;
+        let progress = Progress { wrong: NumberSet::default(), ..as_failed };
+        if self.failures >= FAILURES_MAX {
+            return Some((pause_after_fault(rules, progress), progress));
+        }
+        if next.is_none() {
+            self.doubted.push((row.lead_id, progress));
+        }
+        next
+    }
+}
+
 impl Machine {
+    /// A call that gets through shows that the wrong numbers before it were wrong. Too many failures show that they were not.
+    fn settle_doubts(&mut self, campaign: &mut Campaign, rules: &CampaignRules) {
+        if campaign.failures == 0 {
+            campaign.doubted.clear();
+        } else if campaign.failures >= FAILURES_MAX {
+            for (lead, progress) in std::mem::take(&mut campaign.doubted) {
+                self.file_retry(campaign, lead, progress, pause_after_fault(rules, progress));
+                campaign.changed = self.queue.counters().ordinal;
+            }
+        }
+    }
+
     /// The first result of an attempt stands. An abandoned call counts at once, because it is no longer at risk.
     pub(super) fn give_result(&mut self, row: &mut Attempt, result: AttemptResult) {
         if row.result.is_some() {
@@ -111,6 +158,7 @@ impl Machine {
             }
             // Its leg has gone without a report.
             Stage::Ringing(_) => self.give_result(&mut row, AttemptResult::Unknown),
+            Stage::Greeting => self.give_result(&mut row, AttemptResult::HungUp),
             Stage::Preview(_)
             | Stage::Summoning
             | Stage::Lost
@@ -124,6 +172,7 @@ impl Machine {
             .expect("an attempt has its campaign")
             .clone();
         match row.result {
+            None if row.progress.wrong == NumberSet::ALL => {}
             None => self.file_retry(&mut campaign, row.lead_id, row.progress, SOON),
             Some(result) => {
                 let record = self.record_of_attempt(&row, &rules, result);
@@ -139,9 +188,12 @@ impl Machine {
                     self.count_call_without_contact(&row, &rules, &record);
                 }
                 self.keep_record(&mut campaign, &row.lead, &record);
-                if let Some((pause, progress)) =
-                    pause_after(&rules, result).zip(row.progress_after(&rules, result))
-                {
+                let mut next = pause_after(&rules, result).zip(row.progress_after(&rules, result));
+                if row.call.is_some() && self.has_campaign_guards() {
+                    next = campaign.doubt_wrong_number(&row, &rules, next);
+                    self.settle_doubts(&mut campaign, &rules);
+                }
+                if let Some((pause, progress)) = next {
                     self.file_retry(&mut campaign, row.lead_id, progress, pause);
                 }
             }
@@ -160,8 +212,10 @@ impl Machine {
             return;
         }
         let result = match record.result {
-            AttemptResult::Abandoned | AttemptResult::Played => CallResult::Answered,
-            AttemptResult::Busy => CallResult::Busy,
+            AttemptResult::Abandoned | AttemptResult::Played | AttemptResult::HungUp => {
+                CallResult::Answered
+            }
+            AttemptResult::Busy | AttemptResult::Unwanted => CallResult::Busy,
             AttemptResult::NotAnswered => CallResult::NotAnswered,
             AttemptResult::WrongNumber => CallResult::WrongNumber,
             _ => CallResult::Failed,
@@ -220,16 +274,17 @@ impl Machine {
     pub(super) fn record_without_call(
         &mut self,
         campaign: &mut Campaign,
-        pick: &Pick,
+        id: LeadId,
+        lead: Option<&Lead>,
         result: AttemptResult,
     ) {
         let rules = self.campaign_rules(campaign.tenant, &campaign.name).clone();
-        let began = self.queue.utc().expect("a campaign dials only with a clock");
+        let began = self.queue.utc().unwrap_or_default();
         let record = Record {
             kept: rules.kept,
             attempt: AttemptId(self.queue.reserve_ordinals(1)),
-            lead: pick.place.lead(),
-            person: pick.lead.as_ref().map(|lead| person(lead, 0)).unwrap_or_default(),
+            lead: id,
+            person: lead.map(|lead| person(lead, 0)).unwrap_or_default(),
             try_number: 0,
             began,
             mode: rules.mode.word().to_owned(),
@@ -242,7 +297,7 @@ impl Machine {
             contact: None,
             message: Vec::new(),
         };
-        self.keep_record(campaign, &pick.lead.clone().unwrap_or_default(), &record);
+        self.keep_record(campaign, lead.unwrap_or(&Lead::default()), &record);
     }
 
     fn keep_record(&mut self, campaign: &mut Campaign, lead: &Lead, record: &Record) {
@@ -261,14 +316,20 @@ impl Machine {
         for number in &lead.numbers {
             self.store(Stored::try_of(self.group, tenant, number, record.attempt), &mention);
         }
-        self.tell_feed(
-            tenant,
-            What::AttemptEnded {
+        let Record { lead, result, contact, ref person, .. } = *record;
+        let event = if person.reference.is_empty() || !self.has_campaign_guards() {
+            What::AttemptEnded { campaign: name, lead, result, contact }
+        } else {
+            What::AttemptWithReferenceEnded {
                 campaign: name,
-                lead: record.lead,
-                result: record.result,
-                contact: record.contact,
-            },
-        );
+                lead,
+                result,
+                contact,
+                first_contact: ContactId { group: self.group, ordinal: record.attempt.0 },
+                caller: person.number.clone(),
+                reference: Personal(person.reference.clone()),
+            }
+        };
+        self.tell_feed(tenant, event);
     }
 }

@@ -12,23 +12,22 @@ use tandem_flow::{
 use tandem_routing::{
     Listening,
     command::{DeclineCause, Event},
-    entity::{ContactState, EndReason, Unreached, WorkState},
+    entity::{Channel, ContactState, EndReason, Unreached, WorkState},
     limits::FAILED_CALL_WRAP_UP_MS,
-    name::CallerNumber,
     time::{ClusterTime, Millis},
-    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use super::{
     CampaignId, CampaignRejection, Decision,
     attempt::{Attempt, AttemptId, AttemptResult, Cover, Stage},
+    dial::RING_BACKSTOP,
     lead::{NumberSet, Progress},
     rules::Verdict,
 };
 use crate::{
     calls::leg::{EndCause, Leg, LegPhase, Owner},
     command::{Command, LegFact, Rejection},
-    ids::{AgentId, ContactId, LegId, OfferNumber, TenantId},
+    ids::{AgentId, ContactId, LegId, OfferNumber},
     limits::AGENT_WITHIN_MS,
     machine::Machine,
     outgoing::OutgoingCommand,
@@ -47,6 +46,7 @@ enum News {
     Answered,
     Failed(DeclineCause),
     WrongNumber,
+    Unwanted,
 }
 
 fn news_in(command: &Command) -> Option<LegFact<News>> {
@@ -57,6 +57,9 @@ fn news_in(command: &Command) -> Option<LegFact<News>> {
         Command::LegFailed(report) => news(report.leg, report.epoch, News::Failed(report.fact)),
         Command::Outgoing(outgoing) if let OutgoingCommand::WrongNumber(report) = &**outgoing => {
             news(report.leg, report.epoch, News::WrongNumber)
+        }
+        Command::Outgoing(outgoing) if let OutgoingCommand::Unwanted(report) = &**outgoing => {
+            news(report.leg, report.epoch, News::Unwanted)
         }
         _ => None,
     }
@@ -85,6 +88,7 @@ impl Machine {
                 });
             }
             News::WrongNumber => row.result = Some(AttemptResult::WrongNumber),
+            News::Unwanted => row.result = Some(AttemptResult::Unwanted),
             News::Failed(DeclineCause::Busy | DeclineCause::Refused) => {
                 row.result = Some(AttemptResult::Busy)
             }
@@ -144,8 +148,8 @@ impl Machine {
             }
             (Stage::Ringing(Cover::Line), LegPhase::Inviting, None) => {
                 self.part_from_contact(&mut row, leg.id);
-                row.stage = Stage::Ringing(Cover::Allowance);
                 self.cancel_after_shortest_ring(&mut row);
+                row.stage = Stage::Ringing(self.reserve_agent_who_has_left(&row, events));
             }
             (Stage::Ringing(Cover::Reserved(_)), LegPhase::Inviting, _) if !keeps_agent => {
                 row.stage = Stage::Ringing(Cover::Allowance);
@@ -185,6 +189,23 @@ impl Machine {
         row.contact = self.move_to_new_id(leg, row.contact);
     }
 
+    /// The call must ring on although its agent has hung up. If it is answered, their phone rings again.
+    fn reserve_agent_who_has_left(&mut self, row: &Attempt, events: &mut Vec<Event>) -> Cover {
+        let agent = row.agent.and_then(|id| self.queue.agents().get(&id)).filter(|agent| {
+            matches!(agent.work, WorkState::Ready | WorkState::WrapUp(_))
+                && agent.is_at_work_for(Channel::Voice)
+                && !agent.takes_no_more()
+        });
+        match agent.map(|agent| agent.id) {
+            Some(agent) if self.has_campaign_guards() && !self.is_alone() => {
+                let length = self.shortest_ring_of(row) + RING_BACKSTOP;
+                self.queue.pause_to_listen(agent, Listening::Campaign, length, events);
+                Cover::Reserved(agent)
+            }
+            Some(_) | None => Cover::Allowance,
+        }
+    }
+
     fn lose_attempt(&mut self, row: &mut Attempt, events: &mut Vec<Event>) {
         self.release_agent(row, events);
         row.stage = Stage::Lost;
@@ -196,7 +217,7 @@ impl Machine {
         // The cluster's time stands still without a leader, and a merge makes up for that at once. The phone has not rung
         // for that time.
         let has_merged_since = |since: ClusterTime| {
-            self.header().machine_version >= SAFE_DEFAULTS_SINCE
+            self.has_campaign_guards()
                 && self
                     .standbys()
                     .iter()
@@ -346,12 +367,26 @@ impl Machine {
     fn begin_flow(&mut self, row: &mut Attempt, leg: &Leg) {
         let flow =
             self.campaign_rules(row.tenant, &row.campaign).flow.as_ref().map(ToString::to_string);
-        self.give_result(row, AttemptResult::Played);
+        if !self.has_campaign_guards() {
+            self.give_result(row, AttemptResult::Played);
+        }
         self.let_hear(row, leg.id, ToHear::Flow(flow.unwrap_or_default()));
     }
 
+    /// Only now does the person on this leg hear something.
+    pub(crate) fn end_greeting_of_lead(&mut self, leg: LegId) {
+        if let Some(mut row) = self.attempt_of_leg(leg).cloned()
+            && row.stage == Stage::Greeting
+        {
+            row.stage = Stage::Hearing;
+            self.give_result(&mut row, AttemptResult::Played);
+            self.put_attempt(row);
+        }
+    }
+
     fn let_hear(&mut self, row: &mut Attempt, leg: LegId, what: ToHear) {
-        row.stage = Stage::Hearing;
+        let greets = self.has_campaign_guards() && !matches!(what, ToHear::MessageNow(_));
+        row.stage = if greets { Stage::Greeting } else { Stage::Hearing };
         row.until = None;
         let own = [("name", &row.lead.name), ("reference", &row.lead.reference)];
         let all = own
@@ -477,34 +512,5 @@ impl Machine {
         for row in previews.cloned().collect::<Vec<_>>() {
             self.end_attempt(row, events);
         }
-    }
-
-    pub(super) fn opt_out_of_contact(
-        &mut self,
-        tenant: TenantId,
-        contact: Option<ContactId>,
-        numbers: &[CallerNumber],
-        events: &mut Vec<Event>,
-    ) {
-        match contact
-            .and_then(|contact| self.attempt_of_contact(contact))
-            .filter(|row| row.tenant == tenant)
-            .cloned()
-        {
-            Some(row) if matches!(row.stage, Stage::Preview(_)) => {
-                self.opt_out(tenant, &row.lead.numbers);
-                self.end_attempt(
-                    Attempt { result: Some(AttemptResult::OptedOut), has_opted_out: true, ..row },
-                    events,
-                );
-            }
-            Some(row) => self.opt_out_of_attempt(row),
-            None => self.opt_out(tenant, numbers),
-        }
-    }
-
-    pub(crate) fn opt_out_of_attempt(&mut self, row: Attempt) {
-        self.opt_out(row.tenant, &row.lead.numbers);
-        self.put_attempt(Attempt { has_opted_out: true, ..row });
     }
 }

@@ -68,6 +68,8 @@ impl Lead {
 pub struct NumberSet(u8);
 
 impl NumberSet {
+    pub const ALL: Self = Self(u8::MAX);
+
     #[must_use]
     pub const fn has(self, place: usize) -> bool {
         self.0 & (1 << place) != 0
@@ -84,7 +86,7 @@ pub struct Progress {
     pub tries: u8,
     /// The place of the number that is tried next.
     pub next: u8,
-    /// The numbers that do not exist.
+    /// The numbers that do not exist. A lead who is closed during an attempt has [`NumberSet::ALL`].
     pub wrong: NumberSet,
     /// After an abandoned call, the person is called only with an agent on the line.
     pub needs_agent: bool,

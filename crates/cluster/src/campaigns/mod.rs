@@ -1,11 +1,13 @@
-//! Campaigns: calls to lists of leads (`docs/operating/campaigns.md`, invariants K1 and K2).
+//! Campaigns: calls to lists of leads (`docs/operating/campaigns.md`, invariants K1 to K3).
 //!
 //! Leads lie on every node's disk ([`stored`]), and the state has only how far each campaign has come, and the running
 //! [attempts](attempt). The leader's [`dialler`] reads the next leads, finds the [`pace`], and proposes them. Apply then checks
 //! the [`rules`] and the limit of abandoned calls (`dial`), so no estimate of a leader can pass either. `follow` takes each
-//! attempt along with its call, and `ending` records it.
+//! attempt along with its call, and `ending` records it. [`changes`] closes, corrects and reopens leads, by what [`reading`] has found
+//! on a disk. `refusals` has the opt-outs.
 
 pub mod attempt;
+pub mod changes;
 mod dial;
 pub mod dialler;
 mod ending;
@@ -13,6 +15,8 @@ mod follow;
 pub(crate) mod index;
 pub mod lead;
 pub mod pace;
+pub mod reading;
+mod refusals;
 pub mod rules;
 pub mod stored;
 
@@ -24,9 +28,11 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     command::{Command as QueueCommand, Event, Rejection as Rule},
+    encode::append,
     name::{CallerNumber, Name},
+    row_map::Ordered,
     settings::campaign::CampaignRules,
-    table::{Row, Table},
+    table::{Row, Table, TableTag},
     time::UtcMillis,
     versions::SAFE_DEFAULTS_SINCE,
 };
@@ -34,7 +40,8 @@ use tandem_routing::{
 pub use self::dial::{Dial, Pick, Turn, Wanted};
 use self::{
     attempt::{Attempt, AttemptResult},
-    lead::{Lead, LeadId, RetryPlace},
+    changes::LeadChanges,
+    lead::{Lead, LeadId, Progress, RetryPlace},
     pace::Learned,
     stored::Stored,
 };
@@ -45,9 +52,6 @@ use crate::{
     machine::Machine,
     rows::rows,
 };
-
-/// The list of callers that has the numbers of those who have opted out of a tenant's campaigns.
-pub const OPTED_OUT: &str = "opted-out";
 
 /// Tells a campaign from an earlier one of the same name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
@@ -94,6 +98,12 @@ pub struct Campaign {
     /// Its latest calls that the carrier has failed or called wrong numbers, one after the other.
     pub failures: u32,
     pub learned: Learned,
+    /// Leads that were closed before their first turn, which has yet to pass.
+    pub closed_fresh: u64,
+    /// The last command after which a change of its leads must be prepared anew.
+    pub changed: Ordinal,
+    /// The leads that those failures have closed as wrong numbers. They go on like this if the trunk turns out to be at fault.
+    pub doubted: Vec<(LeadId, Progress)>,
 }
 
 /// The one row with the last command after which a leader must read its disk anew.
@@ -134,6 +144,14 @@ pub enum CampaignCommand {
         contact: Option<ContactId>,
         numbers: Vec<CallerNumber>,
     },
+    ChangeLeads(LeadChanges),
+    /// An import marks people as not to be called whom no campaign has. They can be millions, so they go to the disk instead of a
+    /// list. With `holds` false they have entered the list.
+    NoteRefusals {
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+        holds: bool,
+    },
 }
 
 /// Stored, so only append.
@@ -148,7 +166,7 @@ pub enum Decision {
 /// Why a command about a campaign is refused. Stored, so only append.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum CampaignRejection {
-    #[error("somebody else is adding leads to this campaign, so these were not added; try again")]
+    #[error("the leads of this campaign have changed meanwhile, so nothing was done; try again")]
     LeadsMustBeKnown,
     #[error("campaign {0} is running, or has calls; pause it, and let its calls end")]
     CampaignMustRest(Name),
@@ -167,8 +185,50 @@ pub enum CampaignRejection {
 }
 
 rows! {
-    Campaign by (TenantId, Name): |row| (row.tenant, (row.tenant, row.name.clone())), |(_, name)| name.as_str().bytes();
+
     LastDial by (): |_row| (TenantId::CLUSTER, ()), |()| [0_u8; 0];
+}
+
+impl Row for Campaign {
+    type Key = (TenantId, Name);
+    type RowMap<V: Clone + std::fmt::Debug> = Ordered<Self::Key, V>;
+    const TABLE: TableTag = TableTag::Campaign;
+    const VERSION: u8 = 2;
+
+    fn key(&self) -> Self::Key {
+        (self.tenant, self.name.clone())
+    }
+    fn tenant(&self) -> TenantId {
+        self.tenant
+    }
+    fn write_key((_, name): &Self::Key, to: &mut Vec<u8>) {
+        to.extend(name.as_str().bytes());
+    }
+    fn version_under(machine_version: u16) -> u8 {
+        if machine_version < SAFE_DEFAULTS_SINCE { 1 } else { 2 }
+    }
+    fn encode_as(&self, version: u8, to: &mut Vec<u8>) -> Option<()> {
+        match version {
+            1 => {
+                append(
+                    &(self.tenant, &self.name, self.id, self.switch, self.leads, self.fresh),
+                    to,
+                );
+                append(&(self.retried, self.waiting, &self.zones, &self.results), to);
+                append(&(self.period, self.failures, &self.learned), to);
+            }
+            2 => append(self, to),
+            _ => return None,
+        }
+        Some(())
+    }
+    /// Version 1 lacks the last three fields, each of which is a zero while it is empty.
+    fn decode_older(version: u8, body: &[u8]) -> Option<Self> {
+        (version == 1).then_some(())?;
+        let padded = [body, &[0; 3]].concat();
+        let (row, []) = postcard::take_from_bytes(&padded).ok()? else { return None };
+        Some(row)
+    }
 }
 
 impl From<CampaignCommand> for Command {
@@ -195,13 +255,22 @@ impl Campaign {
             period: Period::default(),
             failures: 0,
             learned: Learned::default(),
+            closed_fresh: 0,
+            changed: Ordinal::default(),
+            doubted: Vec::new(),
         }
+    }
+
+    /// Open leads that have had no turn.
+    #[must_use]
+    pub const fn fresh_leads(&self) -> u64 {
+        (self.leads - self.fresh.0).saturating_sub(self.closed_fresh)
     }
 
     /// Leads that will have a turn, without those of running attempts.
     #[must_use]
     pub const fn open_leads(&self) -> u64 {
-        self.leads - self.fresh.0 + self.waiting
+        self.fresh_leads() + self.waiting
     }
 }
 
@@ -210,6 +279,12 @@ impl Machine {
     #[must_use]
     pub fn campaigns(&self) -> &Table<Campaign> {
         &self.campaigns
+    }
+
+    /// True from the machine version on that can close and correct leads, and lets every kind of refusal hold.
+    #[must_use]
+    pub fn has_campaign_guards(&self) -> bool {
+        self.header().machine_version >= SAFE_DEFAULTS_SINCE
     }
 
     /// A campaign that has a row, or a running attempt, has its settings too.
@@ -227,8 +302,14 @@ impl Machine {
     ) -> Outcome {
         match command {
             CampaignCommand::AddLeads { tenant, campaign, known, leads } => {
-                let row = self.campaign_or_new(*tenant, campaign)?;
-                self.add_leads(row, *known, leads)?;
+                let mut row = self.campaign_or_new(*tenant, campaign)?;
+                self.check_new_leads(&row, *known, leads)?;
+                self.add_leads(&mut row, leads);
+                self.campaigns.insert(row);
+            }
+            CampaignCommand::ChangeLeads(changes) => return self.change_leads(changes, events),
+            CampaignCommand::NoteRefusals { tenant, numbers, holds } => {
+                self.note_refusals(*tenant, numbers, *holds, events);
             }
             CampaignCommand::Switch { tenant, campaign, to } => {
                 let row = self.campaign_or_new(*tenant, campaign)?;
@@ -273,12 +354,7 @@ impl Machine {
         Ok(self.campaigns.get(&(tenant, name.clone())).cloned().unwrap_or_else(new))
     }
 
-    fn add_leads(
-        &mut self,
-        mut row: Campaign,
-        known: u64,
-        leads: &[Lead],
-    ) -> Result<(), Rejection> {
+    fn check_new_leads(&self, row: &Campaign, known: u64, leads: &[Lead]) -> Result<(), Rejection> {
         if row.leads != known {
             return Err(CampaignRejection::LeadsMustBeKnown.into());
         }
@@ -298,19 +374,27 @@ impl Machine {
                 });
             }
         }
+        Ok(())
+    }
+
+    fn add_leads(&mut self, row: &mut Campaign, leads: &[Lead]) {
         for lead in leads {
-            let id = LeadId(row.leads);
-            self.store(Stored::lead(self.group, row.id, id), &Some(lead));
-            for number in &lead.numbers {
-                self.store(Stored::holder(self.group, row.id, number), &id);
-            }
-            if !row.zones.contains(&lead.zone) {
-                row.zones.insert(lead.zone.clone());
-            }
+            self.store_lead(row, LeadId(row.leads), lead);
             row.leads += 1;
         }
-        self.campaigns.insert(row);
-        Ok(())
+    }
+
+    fn store_lead(&mut self, row: &mut Campaign, id: LeadId, lead: &Lead) {
+        self.store(Stored::lead(self.group, row.id, id), &Some(lead));
+        for number in &lead.numbers {
+            self.store(Stored::holder(self.group, row.id, number), &id);
+        }
+        if !lead.reference.is_empty() && self.has_campaign_guards() {
+            self.store(Stored::reference(self.group, row.id, &lead.reference), &id);
+        }
+        if !row.zones.contains(&lead.zone) {
+            row.zones.insert(lead.zone.clone());
+        }
     }
 
     /// A configuration file, or its rollback, must not take leads away in passing.
@@ -351,28 +435,4 @@ impl Machine {
             self.campaigns.update(&key, |row| row.switch = Switch::Paused);
         }
     }
-
-    pub(crate) fn opt_out(&mut self, tenant: TenantId, numbers: &[CallerNumber]) {
-        if self.is_alone() {
-            return self.keep_opt_out_for_merge(tenant, numbers);
-        }
-        // A merge may bring the opt-out of a tenant that is gone.
-        for number in numbers
-            .iter()
-            .filter(|number| self.has_tenant(tenant) && number.is_dialable())
-            .collect::<Vec<_>>()
-        {
-            // A promise to somebody who had opted out before is one that they have asked for since.
-            if self.header().machine_version >= SAFE_DEFAULTS_SINCE
-                && !self.has_opted_out(tenant, number)
-            {
-                self.cancel_promises_to(tenant, std::slice::from_ref(number));
-            }
-            self.queue.list_beyond_limit(tenant, opted_out(), number.clone());
-        }
-    }
-}
-
-fn opted_out() -> Name {
-    OPTED_OUT.parse().expect("a valid name")
 }

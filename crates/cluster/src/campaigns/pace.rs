@@ -87,7 +87,10 @@ impl Learned {
             self.talks.add(record.lasted.0 / TALK_BIN_MS);
         } else if matches!(
             record.result,
-            AttemptResult::Busy | AttemptResult::NotAnswered | AttemptResult::WrongNumber
+            AttemptResult::Busy
+                | AttemptResult::NotAnswered
+                | AttemptResult::WrongNumber
+                | AttemptResult::Unwanted
         ) {
             self.answered_ppm -= self.answered_ppm / RATE_CALLS;
             self.failed_after.add(record.rang.0 / RING_BIN_MS);

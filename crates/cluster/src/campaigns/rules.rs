@@ -16,7 +16,7 @@ use super::{
     Campaign, Pick, Switch,
     attempt::AttemptResult,
     lead::{Lead, NumberSet, Progress},
-    opted_out,
+    refusals::opted_out,
 };
 use crate::{
     calls::conversation::Refusal,
@@ -72,6 +72,14 @@ pub enum Obstacle {
         "a menu of its flow uses the key {0}, by which people opt out; change the menu, or --opt-out-key"
     )]
     KeyIsTaken(char),
+    #[error(
+        "the outbound trunks are nearly full, and it leaves their last channels to other calls; `tandem trunk list` shows them"
+    )]
+    TrunksAreNearlyFull,
+    #[error(
+        "the tenant's outside calls are near their limit of calls or minutes, and it leaves the rest to other calls"
+    )]
+    LimitIsNear,
     #[error("{0}")]
     Limit(Refusal),
 }
@@ -82,6 +90,8 @@ pub struct Footing {
     pub exit: OutsideCallRequest,
     pub shown: Name,
     pub utc: UtcMillis,
+    /// How many further calls the trunks and the tenant's limits leave to campaigns.
+    pub room: u64,
 }
 
 /// What becomes of a lead whose turn has come.
@@ -92,6 +102,11 @@ pub enum Verdict {
     PutOff(Millis),
     /// `None`: it has had its tries, or has only numbers that do not exist. Its last record says so.
     Close(Option<AttemptResult>),
+}
+
+/// How much campaigns may use of a limit that they share with other calls. They leave a tenth, unless that would be all.
+pub(crate) const fn share_of_campaigns(limit: u64) -> u64 {
+    if limit > 1 { limit - limit.div_ceil(10) } else { limit }
 }
 
 /// The first time from `at` on at which a call may ring to its end on all these clocks. `None` if none is known.
@@ -200,7 +215,19 @@ impl Machine {
         }
         let exit = self.exit_of_campaign(row.tenant, rules);
         self.outside_room(exit).map_err(Obstacle::Limit)?;
-        Ok(Footing { exit, shown, utc })
+        let room = self.room_for_campaigns(row.tenant)?;
+        Ok(Footing { exit, shown, utc, room })
+    }
+
+    fn room_for_campaigns(&self, tenant: TenantId) -> Result<u64, Obstacle> {
+        if !self.has_campaign_guards() {
+            return Ok(u64::MAX);
+        }
+        match (self.trunk_room_for_campaigns(), self.outside_room_for_campaigns(tenant)) {
+            (0, _) => Err(Obstacle::TrunksAreNearlyFull),
+            (_, 0) => Err(Obstacle::LimitIsNear),
+            (on_trunks, within_limits) => Ok(on_trunks.min(within_limits)),
+        }
     }
 
     /// Whichever of its two meanings the key had, some people would get the other one.
@@ -224,7 +251,7 @@ impl Machine {
         if rules.needs_register && loads.is_empty() {
             return Err(Obstacle::NoRegister);
         }
-        // A later load may add to an earlier one, so a list is as fresh as its latest.
+        // Only a node can tell which areas each load has, so the leader keeps back the leads of those that are too old.
         let is_fresh = |list: &Name| {
             loads
                 .iter()

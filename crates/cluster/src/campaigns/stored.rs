@@ -1,13 +1,16 @@
 //! The rows of the history that belong to campaigns. So they lie on every node's disk, and reach new nodes and backups as
-//! the history does. Apply only adds rows, and never reads one.
+//! the history does. Apply writes rows, and never reads one.
 //!
 //! |row|key|value|goes|
 //! |---|---|---|---|
 //! |lead|campaign, lead|the lead, or nothing once it is erased|with the campaign|
 //! |holder|campaign, number|the lead that has this number|with the campaign|
 //! |retry|campaign, time, lead|its [`Progress`](super::lead::Progress)|after its turn|
+//! |closed|campaign, lead|whether somebody has closed it|with the campaign|
+//! |reference|campaign, a hash of the reference|the latest lead that has this reference|with the campaign|
 //! |try|tenant, number, attempt|a [`Try`]|with its record|
 //! |record|tenant, campaign's name, attempt|a [`Record`]|after the campaign's `keep_days`|
+//! |refusal|tenant, number|for how long it holds|when the number enters the list `opted-out`|
 
 use std::fmt;
 
@@ -37,6 +40,7 @@ enum Shelf {
     OfCampaign = 0,
     Tries = 1,
     Records = 2,
+    Refusals = 3,
 }
 
 /// The byte behind a campaign's id.
@@ -45,6 +49,8 @@ enum Part {
     Lead = 0,
     Holder = 1,
     Retry = 2,
+    Closed = 3,
+    Reference = 4,
 }
 
 /// A call to a person. It is stored under each of their numbers.
@@ -131,6 +137,29 @@ impl Stored {
     }
 
     #[must_use]
+    pub fn closed(group: GroupId, campaign: CampaignId, lead: LeadId) -> Vec<u8> {
+        of_campaign(group, campaign, Part::Closed, &lead.0.to_be_bytes())
+    }
+
+    /// The key has a hash, because a disk's files keep traces of keys that were erased.
+    #[must_use]
+    pub fn reference(group: GroupId, campaign: CampaignId, reference: &str) -> Vec<u8> {
+        let hash = xxhash_rust::xxh3::xxh3_64(reference.as_bytes());
+        of_campaign(group, campaign, Part::Reference, &hash.to_be_bytes())
+    }
+
+    #[must_use]
+    pub fn refusal(group: GroupId, tenant: TenantId, number: &CallerNumber) -> Vec<u8> {
+        key(group, Shelf::Refusals, &[&tenant.0.to_be_bytes(), number.expose().as_bytes()])
+    }
+
+    /// The lead in the key of its own row.
+    #[must_use]
+    pub fn id_of_lead(key: &[u8]) -> Option<LeadId> {
+        last_number(key).map(|(_, id)| LeadId(id))
+    }
+
+    #[must_use]
     pub fn retry(group: GroupId, campaign: CampaignId, place: RetryPlace) -> Vec<u8> {
         let place = [place.due.0, place.lead.0].map(u64::to_be_bytes).concat();
         of_campaign(group, campaign, Part::Retry, &place)
@@ -189,7 +218,7 @@ impl Stored {
     /// The keys of all rows that expire lie between these two.
     #[must_use]
     pub fn expiring(group: GroupId) -> [Vec<u8>; 2] {
-        [key(group, Shelf::Tries, &[]), key(group, Shelf::Records, &[&[u8::MAX; 9]])]
+        [key(group, Shelf::Tries, &[]), key(group, Shelf::Refusals, &[&[u8::MAX; 9]])]
     }
 
     /// Whose such a row is.
@@ -239,7 +268,7 @@ impl Stored {
         postcard::from_bytes(value.strip_prefix(&[FORMAT])?).ok()
     }
 
-    /// True for a try or a record that has been kept for its time. That is the log's own time, so a wrong clock deletes none.
+    /// True for a try, a record or a refusal that has been kept for its time. That is the log's own time, so a wrong clock deletes none.
     #[must_use]
     pub fn is_expired(value: &[u8], now: ClusterTime) -> bool {
         Self::read(value).is_some_and(|(written, kept): (_, Millis)| now.since(written) >= kept)
@@ -250,5 +279,10 @@ impl Machine {
     pub(super) fn store(&mut self, key: Vec<u8>, content: &impl Serialize) {
         let value = Some(Stored::value(self.now(), content));
         self.history_rows.push(RowChange { key, value, was: Was::Present });
+    }
+
+    /// A node that catches up by a snapshot keeps the row, so whoever reads such rows must check them.
+    pub(super) fn discard(&mut self, key: Vec<u8>) {
+        self.history_rows.push(RowChange { key, value: None, was: Was::Present });
     }
 }

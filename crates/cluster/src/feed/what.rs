@@ -370,6 +370,16 @@ pub enum What {
         agent: Name,
         state: crate::forms::review::ReviewState,
     },
+    /// [`Self::AttemptEnded`] for a lead who has a reference. An erasure finds it by `caller` and `first_contact`.
+    AttemptWithReferenceEnded {
+        campaign: Name,
+        lead: crate::campaigns::lead::LeadId,
+        result: crate::campaigns::attempt::AttemptResult,
+        contact: Option<ContactId>,
+        first_contact: ContactId,
+        caller: CallerNumber,
+        reference: tandem_flow::trail::Personal,
+    },
 }
 
 /// How a caller left a call flow. Appended to, never reordered.
@@ -444,7 +454,8 @@ impl What {
     #[must_use]
     pub fn contact(&self) -> Option<ContactId> {
         match self {
-            Self::AttemptEnded { contact, .. } => *contact,
+            Self::AttemptEnded { contact, .. }
+            | Self::AttemptWithReferenceEnded { contact, .. } => *contact,
             Self::ReviewChanged { review, .. } => Some(review.contact),
             Self::AnswersSaved { contact, .. }
             | Self::ContactEntered { contact, .. }

@@ -126,8 +126,10 @@ impl Erasure {
                     || self.is_about(record.tenant, caller, row.head.time))
             {
                 (*caller, is_changed) = (CallerNumber::default(), true);
-                if let What::AnswersSaved { answers, .. } = &mut record.what {
-                    answers.clear();
+                match &mut record.what {
+                    What::AnswersSaved { answers, .. } => answers.clear(),
+                    What::AttemptWithReferenceEnded { reference, .. } => reference.0.clear(),
+                    _ => {}
                 }
             }
         }
@@ -147,6 +149,7 @@ impl What {
             | Self::ContactTransferred { contact, caller, .. }
             | Self::OutgoingBegun { contact, caller, .. }
             | Self::AnswersSaved { contact, caller, .. }
+            | Self::AttemptWithReferenceEnded { first_contact: contact, caller, .. }
             | Self::FlowEntered { contact, caller, .. } => Some((*contact, caller)),
             _ => None,
         }
@@ -215,6 +218,7 @@ impl Machine {
         self.queue.erase_in_tables(tenant, spellings);
         self.erase_in_tables(tenant, spellings);
         self.outdate_readings();
+        self.outdate_changes_of_leads(tenant);
         let (id, spellings) = (self.queue.counters().ordinal, spellings.to_vec());
         self.erasures.insert(Erasure { id, tenant, spellings, asked, done_at: BTreeSet::new() });
         Ok(())

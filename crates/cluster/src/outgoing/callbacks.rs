@@ -57,9 +57,13 @@ impl Machine {
     /// True while some running node has an outbound trunk.
     #[must_use]
     pub fn can_call_out(&self) -> bool {
+        self.has_trunk_of_a_file() || self.has_outbound_trunk()
+    }
+
+    /// True when a node that runs has an outbound trunk in its own settings.
+    pub(crate) fn has_trunk_of_a_file(&self) -> bool {
         let owner = |row: &OutboundTrunk| Owner { node: row.node, epoch: row.epoch };
         self.outbound_trunks.iter().any(|row| self.is_current_epoch(owner(row)))
-            || self.has_outbound_trunk()
     }
 
     /// Promises a callback if some node can call out. An unknown contact is rejected as unknown, even when no

@@ -26,6 +26,7 @@ use crate::{
         trunk::{TrunkLeg, socket},
         trunking::Among,
     },
+    campaigns::rules::share_of_campaigns,
     feed::What,
     ids::{AgentId, ContactId, LegEpoch, LegId, SiteId, TenantId},
     limits::LIMIT_REPORTED_MS,
@@ -196,6 +197,17 @@ impl Machine {
         Ok(length)
     }
 
+    /// How many further calls a tenant's campaigns may make, within their share of its limits.
+    pub(crate) fn outside_room_for_campaigns(&self, tenant: TenantId) -> u64 {
+        let OutsideLimits { calls, minutes } = self.limits_of_this_side(tenant, None);
+        let running = self.count_outside_calls(tenant, None) as u64;
+        let used_minutes = self.lasted_today(tenant, None).0 / MINUTE_MS + running;
+        let room = |limit: Option<u64>, used: u64| {
+            limit.map_or(u64::MAX, |limit| share_of_campaigns(limit).saturating_sub(used))
+        };
+        room(calls, running).min(room(minutes, used_minutes))
+    }
+
     /// The calls that count against the limit of an agent, or else of the tenant as a whole.
     fn count_outside_calls(&self, tenant: TenantId, agent: Option<AgentId>) -> usize {
         match agent {
@@ -281,7 +293,8 @@ impl Machine {
         }
         let number = call.number.expose();
         let configured = |among| {
-            let (owner, trunk) = self.pick_trunk(call.near, call.site, among, only)?;
+            let (owner, trunk) =
+                self.pick_trunk(call.near, call.site, among, only, call.exit.cause)?;
             Some(Way::by_trunk(owner, trunk, number))
         };
         let of_a_file =

@@ -81,6 +81,8 @@ pub enum OutgoingCommand {
     Running(RunningCommand),
     /// The register of this list has the number of the leg's caller.
     CallerIsRegistered(LegFact<Name>),
+    /// The person whom this leg has called wants no such calls. The leg is over.
+    Unwanted(LegFact<()>),
 }
 
 /// What makes a live contact an outgoing one.
@@ -149,6 +151,7 @@ impl Machine {
                 self.call_for_agent(self.agent_id(*tenant, agent)?, queue.as_ref(), target, events)
             }
             OutgoingCommand::WrongNumber(fact) => self.wrong_number(proposer, fact, events),
+            OutgoingCommand::Unwanted(fact) => self.call_is_unwanted(proposer, fact, events),
             OutgoingCommand::Promise { tenant, agent, queue, number, due } => {
                 self.promise(*tenant, (agent.as_ref(), queue.as_ref()), number, *due)
             }

@@ -124,11 +124,20 @@ impl Block {
     /// Whether the register has this number. `None` if that is for another block to say.
     #[must_use]
     pub fn has(&self, wanted: u64) -> Option<bool> {
-        let mut numbers = self.steps.iter().scan(self.first, |number, step| {
+        (self.first..=self.last).contains(&wanted).then(|| self.first_from(wanted) == Some(wanted))
+    }
+
+    /// The lowest number of this block from `lowest` on.
+    #[must_use]
+    pub fn first_from(&self, lowest: u64) -> Option<u64> {
+        self.numbers().find(|number| *number >= lowest)
+    }
+
+    fn numbers(&self) -> impl Iterator<Item = u64> {
+        self.steps.iter().scan(self.first, |number, step| {
             *number = number.checked_add(*step)?;
             Some(*number)
-        });
-        (self.first..=self.last).contains(&wanted).then(|| numbers.any(|number| number == wanted))
+        })
     }
 
     /// Blocks are stored by their last number, so the first row from a number's key on is the one that may have it.

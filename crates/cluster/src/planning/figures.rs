@@ -2,11 +2,14 @@
 
 use std::{cell::Cell, collections::BTreeMap};
 
-use tandem_routing::entity::{AgentInterval, QueueInterval};
+use tandem_routing::{
+    Listening,
+    entity::{AgentInterval, QueueInterval},
+};
 
 use crate::{
     figures::{
-        block::{self, Unreadable},
+        block::{self, BreakSums, Unreadable},
         refusals::SiteSums,
         teams::Member,
     },
@@ -47,6 +50,28 @@ pub fn read_work(
         |tenant, name, sums: &AgentInterval| {
             let worked = sums.talk + sums.wrap_up + sums.ringing + sums.available;
             each(tenant, Member::read(name), worked.0);
+        },
+    )
+}
+
+/// The same for a block of breaks. A pause for a campaign's call or a voicemail counts as a break there, and is work.
+///
+/// # Errors
+/// [`Unreadable`].
+pub fn read_work_in_pauses(
+    block: &[u8],
+    tenants: &[TenantId],
+    each: &mut dyn FnMut(TenantId, Member<'_>, u64),
+) -> Result<(), Unreadable> {
+    block::read(
+        block,
+        |tenant, _| tenants.contains(&tenant),
+        |tenant, name, sums: &BreakSums| {
+            if let Some((reason, member)) = name.split_once('/')
+                && Listening::has_word(reason)
+            {
+                each(tenant, Member::read(member), sums.time.0);
+            }
         },
     )
 }

@@ -86,6 +86,8 @@ pub enum Content {
     TimeOff(Vec<ImportedShift>),
     /// Those of their shifts that begin in this time are not worked.
     DaysOff(Vec<ImportedShift>),
+    /// The channel of all contacts of an imported history, if that is not voice. It is the part of day 0.
+    Channel(tandem_routing::entity::Channel),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

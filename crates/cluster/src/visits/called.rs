@@ -8,6 +8,7 @@ use tandem_flow::{
 };
 use tandem_routing::{
     command::Event,
+    entity::EndReason,
     name::{CallerNumber, Name},
 };
 
@@ -83,6 +84,7 @@ impl Machine {
         what: &ToHear,
         events: &mut Vec<Event>,
     ) {
+        self.end_greeting_of_lead(visit.leg);
         match what {
             ToHear::Flow(flow) if self.enter_flow(visit, flow) => {
                 self.walk_on(visit, Input::GoOn, events)
@@ -101,13 +103,21 @@ impl Machine {
             (VisitState::Flow | VisitState::Greeting(_) | VisitState::Goodbye, _) => {
                 self.opt_out_key_of(visit.leg)
             }
+            (VisitState::Waiting(_), _) if self.has_campaign_guards() => {
+                self.opt_out_key_of(visit.leg)
+            }
             _ => None,
         }
     }
 
-    pub(super) fn opt_out_by_key(&mut self, visit: &mut Visit, key: char) {
+    pub(super) fn opt_out_by_key(&mut self, visit: &mut Visit, key: char, events: &mut Vec<Event>) {
         self.mark(visit, Mark::Pressed(key));
-        self.opt_out_of_leg(visit.leg);
+        self.opt_out_of_leg(visit.leg, events);
+        if matches!(visit.state, VisitState::Waiting(_)) {
+            let contact = visit.contact;
+            self.go_on_without_contact(visit, VisitState::Gone);
+            self.end_contact(contact, EndReason::ExitKey, events);
+        }
         self.say_goodbye(visit, &[own::OPTED_OUT]);
     }
 }

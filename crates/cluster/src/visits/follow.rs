@@ -118,7 +118,7 @@ impl Machine {
                 self.decline_by_key(&mut visit, *key)
             }
             (VisitEvent::Key(key), _) if self.opt_out_key(&visit) == Some(*key) => {
-                self.opt_out_by_key(&mut visit, *key)
+                self.opt_out_by_key(&mut visit, *key, events)
             }
             (VisitEvent::Key(key), VisitState::Flow) => {
                 self.walk_on(&mut visit, Input::Key(*key), events)

@@ -105,7 +105,8 @@ impl Machine {
             }
             (VisitState::Waiting(_), _) => {
                 let exit_keys = treatment.iter().flat_map(|treatment| treatment.exit_keys.keys());
-                Listens::To(exit_keys.copied().chain(self.decline_key(visit)).collect())
+                let own_keys = self.decline_key(visit).into_iter().chain(self.opt_out_key(visit));
+                Listens::To(exit_keys.copied().chain(own_keys).collect())
             }
             (VisitState::Notice, _) => Listens::To(self.decline_key(visit).into_iter().collect()),
             _ if self.may_skip_greeting(visit) => Listens::To(vec!['#']),

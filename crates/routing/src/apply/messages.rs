@@ -27,16 +27,34 @@ pub enum Listening {
 }
 
 impl Listening {
+    const ALL: [Self; 6] = [
+        Self::Voicemail,
+        Self::Supervising,
+        Self::InternalCall,
+        Self::LostCall,
+        Self::Emergency,
+        Self::Campaign,
+    ];
+
+    /// True for the reason of such a pause. It is work, and no break.
+    #[must_use]
+    pub fn has_word(reason: &str) -> bool {
+        Self::ALL.iter().any(|known| known.word() == reason)
+    }
+
     pub(super) fn reason(self) -> NotReadyReason {
-        let code = match self {
+        NotReadyReason::Code(self.word().parse().expect("a valid name"))
+    }
+
+    const fn word(self) -> &'static str {
+        match self {
             Self::Voicemail => "voicemail",
             Self::Supervising => "supervising",
             Self::InternalCall => "internal-call",
             Self::LostCall => "lost-call",
             Self::Emergency => "emergency-call",
             Self::Campaign => "campaign",
-        };
-        NotReadyReason::Code(code.parse().expect("a valid name"))
+        }
     }
 }
 

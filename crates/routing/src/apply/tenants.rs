@@ -6,9 +6,10 @@ use crate::{
     command::{ListSpec, Rejection, Reply, check},
     entity::{ListUse, ListedCaller, Matches, Number, Quotas, Tenant, Usage, WorkItem},
     ids::{CalendarId, SkillId, TenantId},
-    limits::{LISTED_CALLERS_MAX, TENANTS_MAX},
+    limits::{LISTED_CALLERS_MAX, LISTED_WITH_OPT_OUTS_MAX, TENANTS_MAX},
     name::{CallerNumber, Name},
     settings::Kind,
+    settings::campaign::OPTED_OUT,
     state::State,
     table::Row,
 };
@@ -135,7 +136,10 @@ impl State {
         };
         let new = spec.add.keys().filter(|caller| !known(caller)).count();
         let room = LISTED_CALLERS_MAX.saturating_sub(self.listed.len());
-        if new > room {
+        let takes_opt_outs = spec.list.as_str() == OPTED_OUT
+            && self.listed.len() < LISTED_WITH_OPT_OUTS_MAX
+            && self.goes_by(crate::versions::SAFE_DEFAULTS_SINCE);
+        if new > room && !takes_opt_outs {
             return Err(Rejection::limit("listed callers", LISTED_CALLERS_MAX));
         }
         for caller in &spec.remove {

@@ -193,6 +193,9 @@ pub struct CampaignRules {
     pub kept: Millis,
 }
 
+/// The list of callers that has the numbers of those who have opted out of a tenant's campaigns.
+pub const OPTED_OUT: &str = "opted-out";
+
 impl CampaignRules {
     /// `None` if the values name no queue, which checked ones do.
     #[must_use]

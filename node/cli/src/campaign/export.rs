@@ -12,7 +12,7 @@ use crate::{
     output::{self, Form},
 };
 
-const HEAD: [&str; 20] = [
+const HEAD: [&str; 21] = [
     "attempt",
     "lead",
     "began",
@@ -33,6 +33,7 @@ const HEAD: [&str; 20] = [
     "agent",
     "contact",
     "message",
+    "outcome",
 ];
 
 #[derive(Debug, Args)]
@@ -109,5 +110,6 @@ fn cells(row: api::CampaignAttempt) -> Vec<String> {
         row.agent,
         row.contact,
         row.message.join(" "),
+        row.outcome,
     ]
 }

@@ -49,6 +49,9 @@ pub(super) struct Import {
     /// in * stands for all unknown ones that begin like it.
     #[arg(long, value_name = "MEANING=VALUE")]
     value: Vec<String>,
+    /// Let a row correct the earlier lead with its reference, although they share neither the name nor a number.
+    #[arg(long)]
+    by_reference: bool,
     /// Say how the file is read and what would become of its leads, and change nothing.
     #[arg(long)]
     dry_run: bool,
@@ -69,6 +72,9 @@ pub(super) struct Add {
     /// What your own systems call this person.
     #[arg(long)]
     reference: Option<String>,
+    /// Correct the earlier lead with this reference, although it has neither this name nor one of these numbers.
+    #[arg(long, requires = "reference")]
+    by_reference: bool,
     /// Their time zone, as America/Chicago [default: the campaign's zones].
     #[arg(long)]
     zone: Option<String>,
@@ -100,23 +106,25 @@ impl Add {
                 .consent_ends
                 .map_or(0, |ends| moments::utc_ms(Some(ends)).max(1)),
             attributes: self.attribute,
-            has_opted_out: false,
-            refusal: String::new(),
+            ..api::Lead::default()
         };
         let request = api::AddLeadsRequest {
             campaign: self.campaign,
             leads: vec![lead],
             dial_region: String::new(),
+            by_reference: self.by_reference,
             tenant: session.tenant(),
         };
         let reply = session.change(&request, CampaignsClient::add_leads).await?;
         let remarks: Vec<String> =
             reply.remarks.iter().map(|remark| format!("the lead {}", remark.text)).collect();
-        if reply.added == 0 {
+        if reply.added + reply.corrected == 0 {
             return Err(CliError::Refused(format!("{}; it was not added", remarks.join("; "))));
         }
         remarks.iter().for_each(|remark| output::say(remark));
-        output::print(form, &reply, |_| "added".to_owned())
+        output::print(form, &reply, |reply| {
+            if reply.added > 0 { "added" } else { "corrected" }.to_owned()
+        })
     }
 }
 
@@ -147,10 +155,12 @@ impl Import {
         doubt?;
         let mut file = LeadFile::open(text.as_bytes(), hints).map_err(|why| unreadable(why, 0))?;
         let mut report = Report::default();
-        while let Some(batch) =
+        while let Some(mut batch) =
             file.next_batch(&mut report).map_err(|why| unreadable(why, report.added()))?
         {
+            reading.mark_shared_references(&mut batch.leads);
             let request = api::AddLeadsRequest {
+                by_reference: self.by_reference,
                 campaign: self.campaign.clone(),
                 leads: batch.leads,
                 dial_region: self.dial_region.clone().unwrap_or_default(),
@@ -164,8 +174,8 @@ impl Import {
             report.add(reply, &batch.lines);
         }
         let reply = report.into_reply(reading);
-        output::print(form, &reply, |reply| summary(reply, ["have opted out", "added"]))?;
-        let has_changed = reply.added > 0 || reply.opted_out > 0;
+        output::print(form, &reply, |reply| summary(reply, ["have opted out", "are", "added"]))?;
+        let has_changed = reply.added + reply.opted_out + reply.corrected + reply.closed > 0;
         if !has_changed && !reply.left_out.contains_key(LeftOut::Double.word()) {
             return Err(CliError::Refused(format!(
                 "{} has no lead that may be called",
@@ -197,13 +207,14 @@ impl Import {
             dates: self.dates.clone().unwrap_or_default(),
             columns: self.column.clone(),
             values: self.value.clone(),
+            by_reference: self.by_reference,
             time_zone: TimeZone::system().iana_name().unwrap_or_default().to_owned(),
             tenant: session.tenant(),
             ..api::ImportLeadsRequest::default()
         };
         let reply = session.look(&request, CampaignsClient::plan_leads).await?;
         output::print(form, &reply, |reply| {
-            summary(reply, ["would opt out", "would be added; nothing was changed"])
+            summary(reply, ["would opt out", "would be", "would be added; nothing was changed"])
         })
     }
 }
@@ -217,7 +228,7 @@ fn reading_lines(reply: &api::LeadsReply) -> Vec<String> {
 }
 
 /// The words say what becomes of earlier leads who are marked, and of the new ones.
-fn summary(reply: &api::LeadsReply, [opted_out, added]: [&str; 2]) -> String {
+fn summary(reply: &api::LeadsReply, [opted_out, are, added]: [&str; 3]) -> String {
     let mut lines = reading_lines(reply);
     let mut add = |reason: &str, heading: String| {
         let own: Vec<_> = reply.remarks.iter().filter(|remark| remark.reason == reason).collect();
@@ -236,9 +247,14 @@ fn summary(reply: &api::LeadsReply, [opted_out, added]: [&str; 2]) -> String {
     for (reason, count) in &reply.left_out {
         add(reason, format!("{count} left out as {reason}:"));
     }
-    add("", "taken only in part:".to_owned());
+    add("", "taken with a remark:".to_owned());
     if reply.opted_out > 0 {
         lines.push(format!("{} earlier leads {opted_out}", reply.opted_out));
+    }
+    for (count, what) in [(reply.closed, "closed"), (reply.corrected, "corrected")] {
+        if count > 0 {
+            lines.push(format!("{count} earlier leads {are} {what}"));
+        }
     }
     lines.push(format!("{} leads {added}", reply.added));
     lines.join("\n")

@@ -1,5 +1,6 @@
 //! `tandem campaign`.
 
+mod choice;
 mod export;
 mod leads;
 mod progress;
@@ -65,7 +66,7 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Add the leads of a spreadsheet that was saved as CSV. Doubles are left out, so an import can be repeated.
+    /// Add the leads of a spreadsheet, and correct those that it has by their reference. An import can be repeated.
     #[command(
         after_help = "Examples:\n  tandem campaign import renewals leads.csv\n  tandem campaign import renewals leads.csv --dial-region GB --column number=Home"
     )]
@@ -75,6 +76,17 @@ enum Command {
         after_help = "Example:\n  tandem campaign add renewals +442079460123 --name 'Ann Doe' --consent 'web form'"
     )]
     Add(leads::Add),
+    /// List leads, with their states and last results.
+    #[command(
+        after_help = "Examples:\n  tandem campaign leads renewals --name doe\n  tandem campaign leads renewals --result wrong-number --csv"
+    )]
+    Leads(choice::List),
+    /// Take leads out of this campaign. Other campaigns may still call them.
+    #[command(after_help = "Example:\n  tandem campaign close renewals --reference 1041")]
+    Close(choice::Change),
+    /// Call leads again that are closed, or have had their last try.
+    #[command(after_help = "Example:\n  tandem campaign reopen renewals --result failed")]
+    Reopen(choice::Change),
     /// Begin to call, or go on after a pause. The campaign needs --hours or --any-time.
     #[command(after_help = "Example:\n  tandem campaign start renewals")]
     Start {
@@ -144,6 +156,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             }
             Command::Import(import) => import.run(session.clone(), form).await,
             Command::Add(add) => add.run(&session, form).await,
+            Command::Leads(list) => list.run(&session, form).await,
+            Command::Close(change) => change.close(session.clone(), form).await,
+            Command::Reopen(change) => change.reopen(session.clone(), form).await,
             Command::Start { name } => output::print(
                 form,
                 &session.change(&about(name), CampaignsClient::start).await?,

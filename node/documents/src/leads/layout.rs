@@ -113,7 +113,8 @@ fn role_within(title: &str) -> Result<Option<Role>, String> {
     let lower = title.to_lowercase();
     let letters = lower.replace(|sign: char| !sign.is_alphabetic(), "");
     let has = |parts: &str| parts.split(' ').any(|part| letters.contains(part));
-    let is_of_phone = has("phone call telefon") || !has("mail sms text fax post newsletter");
+    let is_of_phone = has("phone call telefon")
+        || !has("mail sms text fax post newsletter whatsapp messenger chat push");
     let is_consent = has("consent optin optedin einwilligung согласие");
     Ok(if !is_of_phone {
         None
@@ -124,10 +125,15 @@ fn role_within(title: &str) -> Result<Option<Role>, String> {
     } else if has("date datum timestamp") {
         None
     } else if has("donotcall donotphone donotallowphone donotcontact optout optedout werbesperre")
+        || has(
+            "blacklist blocklist nepasappeler nepascontacter nollamar nonchiamare nichtanrufen незвонить",
+        )
         || lower.split(|sign: char| !sign.is_alphabetic()).any(|word| word == "dnc")
     {
         Some(Role::DoNotCall)
-    } else if !is_consent {
+    } else if !is_consent
+        && !has("callable contactable oktocall oktophone cancall maycall allowcall")
+    {
         None
     } else if OF_CONSENTS
         .split_whitespace()

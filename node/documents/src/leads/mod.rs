@@ -7,7 +7,8 @@ mod values;
 mod zones;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     io::Read,
 };
 
@@ -37,8 +38,6 @@ pub const LEADS_PER_REQUEST_MAX: usize = 10_000;
 /// Leads that an import names, because it has left them out or they have lost a number.
 /// At the limit: further ones are only counted.
 pub const REMARKS_MAX: usize = 10_000;
-/// A part of a cell with fewer digits is no number of its own, as the area code in `030 / 1234567`.
-const NUMBER_DIGITS_MIN: usize = 7;
 
 /// Why a lead is not added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +67,8 @@ impl LeftOut {
 pub struct Report {
     added: u64,
     opted_out: u64,
+    corrected: u64,
+    closed: u64,
     left_out: BTreeMap<String, u64>,
     remarks: Vec<api::LeadRemark>,
 }
@@ -80,6 +81,14 @@ impl Report {
     /// Counts an earlier lead who opts out, because the request marks them.
     pub const fn count_opted_out(&mut self) {
         self.opted_out += 1;
+    }
+
+    pub const fn count_corrected(&mut self) {
+        self.corrected += 1;
+    }
+
+    pub const fn count_closed(&mut self) {
+        self.closed += 1;
     }
 
     /// The text goes on from "line 7".
@@ -103,6 +112,8 @@ impl Report {
     pub fn add(&mut self, reply: api::LeadsReply, lines: &[u64]) {
         self.added += reply.added;
         self.opted_out += reply.opted_out;
+        self.corrected += reply.corrected;
+        self.closed += reply.closed;
         for (reason, count) in reply.left_out {
             *self.left_out.entry(reason).or_default() += count;
         }
@@ -128,6 +139,8 @@ impl Report {
             notes,
             values,
             opted_out: self.opted_out,
+            corrected: self.corrected,
+            closed: self.closed,
         }
     }
 }
@@ -152,6 +165,21 @@ pub struct Reading {
     pub values: Vec<api::ColumnValue>,
     /// What the user must say before any lead is taken.
     pub doubt: Option<String>,
+    /// The hashes of the references that several rows have.
+    shared: HashSet<u64>,
+}
+
+fn hash_of(reference: &str) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(reference)
+}
+
+impl Reading {
+    /// Marks the leads whose reference is not theirs alone. Otherwise each would take the place of the one before.
+    pub fn mark_shared_references(&self, leads: &mut [api::Lead]) {
+        for lead in leads {
+            lead.shares_reference = self.shared.contains(&hash_of(&lead.reference));
+        }
+    }
 }
 
 /// Leads whose numbers are still as the file has them, each with its line.
@@ -203,8 +231,15 @@ impl<R: Read> LeadFile<R> {
     /// Why the file, or a part of it, cannot be read.
     pub fn check(source: R, hints: Hints) -> Result<Reading, String> {
         let mut file = Self::open(source, hints)?;
-        while file.next_batch(&mut Report::default())?.is_some() {}
+        let (mut seen, mut shared) = (HashSet::new(), HashSet::new());
+        while let Some(batch) = file.next_batch(&mut Report::default())? {
+            let named = batch.leads.iter().filter(|lead| !lead.reference.is_empty());
+            shared.extend(
+                named.map(|lead| hash_of(&lead.reference)).filter(|hash| !seen.insert(*hash)),
+            );
+        }
         Ok(Reading {
+            shared,
             notes: file.layout.notes(),
             values: file.tally.values(),
             doubt: file.tally.doubt(),
@@ -265,14 +300,23 @@ impl<R: Read> LeadFile<R> {
         let consents = layout.titled(line, Role::Consent);
         let consent =
             heaviest(&mut self.tally, consents, |text| self.named.meaning_of_consent(text));
+        let joined = |roles: &[Role]| {
+            roles.iter().flat_map(|role| layout.cells(line, *role)).collect::<Vec<_>>().join(" ")
+        };
+        // A node finds an earlier lead by these too.
+        let person = api::Lead {
+            name: joined(&[Role::FirstName, Role::Name, Role::LastName]),
+            reference: joined(&[Role::Reference]),
+            ..api::Lead::default()
+        };
         if let Some((Meaning::Refusal, _)) = mark.max(status) {
             self.marked.extend(ends());
-            return Ok(api::Lead { numbers, has_opted_out: true, ..api::Lead::default() });
+            return Ok(api::Lead { numbers, has_opted_out: true, ..person });
         }
         if let Some((Meaning::Refusal, text)) = consent {
             self.marked.extend(ends());
             let refusal = text.to_owned();
-            return Ok(api::Lead { numbers, has_opted_out: true, refusal, ..api::Lead::default() });
+            return Ok(api::Lead { numbers, has_opted_out: true, refusal, ..person });
         }
         // An opt-out lasts and reaches all campaigns, so it is never guessed.
         if let Some((Meaning::Unreadable, unclear)) = mark {
@@ -288,12 +332,17 @@ impl<R: Read> LeadFile<R> {
                 "has the number of a lead who is marked as not to be called".to_owned(),
             ));
         }
-        if let Some((Meaning::NoConsent | Meaning::Unknown, text)) = consent {
-            return Err((LeftOut::NoConsent, as_its_consent(text)));
+        match consent {
+            Some((Meaning::Unknown, text)) => {
+                return Err((LeftOut::NoConsent, as_its_consent(text)));
+            }
+            // As a consent that has ended, it closes an earlier lead.
+            Some((Meaning::NoConsent, text)) => {
+                let refusal = text.to_owned();
+                return Ok(api::Lead { numbers, consent_ends_utc_ms: 1, refusal, ..person });
+            }
+            Some(_) | None => {}
         }
-        let joined = |roles: &[Role]| {
-            roles.iter().flat_map(|role| layout.cells(line, *role)).collect::<Vec<_>>().join(" ")
-        };
         let time_zone = layout.cell(line, Role::Zone);
         let attribute = |(column, title): (usize, &str)| {
             let value = unguarded(cell(line, Some(column)));
@@ -302,16 +351,14 @@ impl<R: Read> LeadFile<R> {
         };
         Ok(api::Lead {
             numbers,
-            has_opted_out: false,
-            refusal: String::new(),
-            name: joined(&[Role::FirstName, Role::Name, Role::LastName]),
-            reference: joined(&[Role::Reference]),
+
             time_zone: time_zone.to_owned(),
             consent_source: joined(&[Role::Consent]),
             consent_ends_utc_ms: self
                 .consent_end(layout.cell(line, Role::ConsentEnds), time_zone, spelling)
                 .map_err(unreadable)?,
             attributes: layout.attributes().filter_map(attribute).collect(),
+            ..person
         })
     }
 
@@ -360,7 +407,7 @@ fn numbers_in(cell: &str) -> Vec<String> {
     for text in cell.split([';', '|']).flat_map(|text| text.split(":::")) {
         let marked = text.replace(" +", ",+");
         let parts = || marked.split([',', '/']).map(str::trim).filter(|part| !part.is_empty());
-        if parts().all(|part| layout::digits_in(part) >= NUMBER_DIGITS_MIN) {
+        if parts().all(|part| layout::digits_in(part) >= lines::NUMBER_DIGITS_MIN) {
             numbers.extend(parts().map(str::to_owned));
         } else {
             numbers.push(text.trim().to_owned());

@@ -58,6 +58,7 @@ fn faults_are_named() {
         ("Name,Phone\nAnn,2025550143", &["zone=Region"], "no column \"Region\""),
         ("Name,Phone\nAnn,2025550143", &["Phone"], "ROLE=TITLE"),
         ("Phone,Consent ends\n2025550143,03/04/2028", &[], "--dates"),
+        ("Phone,OK to call\n2025550143,N", &[], "--column consent=TITLE"),
         ("Phone,Consent requested\n2025550143,yes", &[], "--column consent=TITLE"),
     ] {
         let said = numbers(text, columns).unwrap_err();
@@ -83,15 +84,23 @@ fn rows_become_leads() {
         reference: "7".into(),
         has_opted_out: false,
         refusal: String::new(),
+        shares_reference: false,
         time_zone: "Eastern".into(),
         consent_source: "web form".into(),
         consent_ends_utc_ms: utc_ms(ends),
         attributes: vec![api::LeadAttribute { title: "Note".into(), value: "=1+1".into() }],
     };
-    let cy =
-        api::Lead { numbers: vec!["2025550145".into()], has_opted_out: true, ..<_>::default() };
+    let cy = api::Lead {
+        numbers: vec!["2025550145".into()],
+        name: "Cy Poe".into(),
+        reference: "9".into(),
+        has_opted_out: true,
+        ..api::Lead::default()
+    };
     let bob = api::Lead {
         numbers: vec!["2025550144".into()],
+        name: "Bob Roe".into(),
+        reference: "8".into(),
         refusal: "Withdrawn in May".into(),
         ..cy.clone()
     };
@@ -109,6 +118,8 @@ fn refusals_are_found_under_many_titles() {
     };
     for title in [
         "DNC flag",
+        "Ne pas appeler",
+        "Phone Blacklisted",
         "Phone opt-out",
         "DoNotCall__c",
         "Do not allow Phone Calls",
@@ -124,6 +135,7 @@ fn refusals_are_found_under_many_titles() {
         );
     }
     assert!(is_called("Email opt-out", "yes") && is_called("SMS consent", "no"));
+    assert!(is_called("Opted out of WhatsApp", "true"));
 }
 
 // Goal: only a clear mark opts a person out, and one that is not understood only leaves them out.
@@ -202,13 +214,25 @@ fn the_unknown_permits_nothing() {
 #[test]
 fn numbers_are_put_together() {
     for between in [" / ", ", ", " ::: ", "\n"] {
-        let file = format!("Name;Phone\nAnn;\"+442079460001{between}+442079460002\"");
-        assert_eq!(numbers(&file, &[]).as_deref(), Ok("+442079460001&+442079460002"), "{between}");
+        for [one, other] in [["+442079460001", "+442079460002"], ["01632 960001", "01632 960002"]] {
+            let file = format!("Name;Phone\nAnn;\"{one}{between}{other}\"");
+            assert_eq!(numbers(&file, &[]), Ok(format!("{one}&{other}")), "{between}");
+        }
     }
     assert_eq!(numbers("Name;Phone\nAnn;030 / 1234567", &[]).as_deref(), Ok("030 / 1234567"));
     let file = "phone_code,phone_number\n44,2079460999\n1,+4930123456\n,2025550143";
     assert_eq!(numbers(file, &[]).as_deref(), Ok("+44 2079460999 +4930123456 2025550143"));
     assert_eq!(numbers("Country code,Phone\nUS,2025550143", &[]).as_deref(), Ok("2025550143"));
+}
+
+// Goal: rows with one reference do not correct each other, however far apart they are.
+#[test]
+fn shared_references_are_marked() {
+    let file = b"ID,Phone\n7,2025550143\n8,2025550144\n7,2025550145\n,2025550146\n,2025550147";
+    let (mut leads, _) = read_with(file, &[]).unwrap();
+    LeadFile::check(&file[..], hints(&[], &[])).unwrap().mark_shared_references(&mut leads);
+    let marks: Vec<bool> = leads.iter().map(|lead| lead.shares_reference).collect();
+    assert_eq!(marks, [true, false, true, false, false]);
 }
 
 // Goal: a zone is never read without its summer time.

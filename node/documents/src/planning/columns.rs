@@ -41,7 +41,7 @@ impl<'a> Choice<'a> {
         for text in texts {
             let (asked, title) = text.split_once('=').unwrap_or_default();
             let known = words.iter().copied().find(|word| word.eq_ignore_ascii_case(asked.trim()));
-            let Some(word) = known.filter(|_| !title.trim().is_empty()) else {
+            let (Some(word), false) = (known, title.trim().is_empty()) else {
                 return Err(format!(
                     "{} names no column; write ROLE=TITLE, with one of {}",
                     quoted(text),

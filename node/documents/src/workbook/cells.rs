@@ -57,7 +57,7 @@ impl Csv {
         match text.contains(['\r', '\n', '\0']) {
             false => self.write(&text),
             true if self.keeps_line_breaks => self.write(&text.replace(['\r', '\0'], "")),
-            true => self.write(&text.replace(['\r', '\0'], "").replace('\n', " ")),
+            true => self.write(&crate::lines::on_one_line(text.replace(['\r', '\0'], "").trim())),
         }
     }
 

@@ -8,6 +8,7 @@ mod tests;
 use std::io::Cursor;
 
 use calamine::{Data, DataRef, Ods, Reader, Sheet, SheetType, SheetVisible, Xlsx};
+use quick_xml::events::Event;
 
 use self::{cells::Csv, size::Format};
 use crate::{planning::quoted, saved::SavedAs};
@@ -22,7 +23,8 @@ pub(crate) fn as_csv(bytes: &[u8], saved: &SavedAs, bytes_max: usize) -> Result<
     let wanted = saved.sheet.as_deref();
     match size::check(bytes, bytes_max)? {
         Format::Xlsx => {
-            read_xlsx(Xlsx::new(Cursor::new(bytes)).map_err(damaged)?, wanted, &mut csv)?
+            let book = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
+            read_xlsx(book, results_in(bytes)?, wanted, &mut csv)?
         }
         Format::Ods => read_ods(Ods::new(Cursor::new(bytes)).map_err(damaged)?, wanted, &mut csv)?,
     }
@@ -33,9 +35,39 @@ fn damaged(error: impl std::fmt::Display) -> String {
     format!("the workbook is damaged ({error}); save it again")
 }
 
+/// What the formulas of a workbook have stored.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Results {
+    Computed,
+    /// A library that cannot compute has stored a 0, and asks the spreadsheet to compute them when it opens the file.
+    MayBePlaceholders,
+}
+
+fn results_in(bytes: &[u8]) -> Result<Results, String> {
+    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
+    let Some(at) = archive.index_for_name("xl/workbook.xml") else { return Ok(Results::Computed) };
+    let part = archive.by_index(at).map_err(damaged)?;
+    let (mut reader, mut buffer) =
+        (quick_xml::Reader::from_reader(std::io::BufReader::new(part)), Vec::new());
+    loop {
+        buffer.clear();
+        match reader.read_event_into(&mut buffer).map_err(damaged)? {
+            Event::Start(tag) | Event::Empty(tag) if tag.local_name().as_ref() == "calcPr" => {
+                let asks = tag.try_get_attribute("fullCalcOnLoad").map_err(damaged)?;
+                if asks.is_some_and(|asks| matches!(&*asks.value, "1" | "true")) {
+                    return Ok(Results::MayBePlaceholders);
+                }
+            }
+            Event::Eof => return Ok(Results::Computed),
+            _ => {}
+        }
+    }
+}
+
 /// The cells are read one by one, so a large sheet costs no more memory than its CSV.
 fn read_xlsx(
     mut book: Xlsx<Source<'_>>,
+    results: Results,
     wanted: Option<&str>,
     csv: &mut Csv,
 ) -> Result<(), String> {
@@ -51,7 +83,12 @@ fn read_xlsx(
     })?;
     let mut cells = book.worksheet_cells_reader(&name).map_err(damaged)?;
     while let Some(cell) = cells.next_cell_with_formula_metadata().map_err(damaged)? {
-        csv.put(cell.pos, &Data::from(cell.value), cell.formula.is_some())?;
+        let is_formula = cell.formula.is_some();
+        let is_placeholder = is_formula
+            && results == Results::MayBePlaceholders
+            && cell.value == DataRef::Float(0.0);
+        let value = if is_placeholder { Data::Empty } else { Data::from(cell.value) };
+        csv.put(cell.pos, &value, is_formula)?;
     }
     Ok(())
 }

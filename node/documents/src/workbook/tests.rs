@@ -35,7 +35,7 @@ fn xlsx(first: &str, second: &str) -> Vec<u8> {
         ),
         (
             "xl/workbook.xml",
-            r#"<workbook><sheets><sheet name="First" r:id="a"/><sheet name="Second" r:id="b"/></sheets></workbook>"#,
+            r#"<workbook><sheets><sheet name="First" r:id="a"/><sheet name="Second" r:id="b"/></sheets><calcPr fullCalcOnLoad="1"/></workbook>"#,
         ),
         ("xl/_rels/workbook.xml.rels", &format!("<Relationships>{links}</Relationships>")),
         (
@@ -100,6 +100,8 @@ fn doubt_stops_the_reading() {
     assert_eq!(read(&xlsx("", TEXT), "").as_deref(), Ok("Doe, Ann;\n"));
     let unstored = xlsx(r#"<row r="2"><c r="AB2"><f>1+1</f><v></v></c></row>"#, "");
     assert!(read(&unstored, "").unwrap_err().contains("cell AB2 has a formula"));
+    let placeholder = xlsx(r#"<row r="1"><c r="A1"><f>1+1</f><v>0</v></c></row>"#, "");
+    assert!(read(&placeholder, "").unwrap_err().contains("cell A1 has a formula"));
     let empty_text = xlsx(r#"<row r="1"><c r="A1" t="str"><f>""</f><v></v></c></row>"#, "");
     assert_eq!(read(&empty_text, "").as_deref(), Ok(";\n"));
     assert!(read(&packed(&[("202.txt", "2025550143")]), "").unwrap_err().contains("unpack it"));

@@ -9,6 +9,7 @@ use tandem_cluster::{
         attempt::AttemptId,
         stored::{Record, Stored},
     },
+    history::outcome::Outcome,
     ids::Ordinal,
 };
 use tandem_proto::api::v1 as api;
@@ -21,7 +22,7 @@ use crate::{
         paging::{PAGE_BYTES_MAX, PAGE_ROWS_MAX, Page},
         read::View,
     },
-    cluster::storage::{GROUP, Store},
+    cluster::storage::{GROUP, Store, row_at},
 };
 
 impl Api {
@@ -46,6 +47,7 @@ impl Api {
         let read = move |store: &Store| {
             let (mut reply, mut bytes, mut seen) = (api::ListAttemptsReply::default(), 0, 0);
             let (until, mut is_readable) = (Instant::now() + HISTORY_PAGE_WITHIN, true);
+            let mut contacts = Vec::new();
             store.history_scan((&from, &to), Order::Rising, |_, value| {
                 let Some((_, record)) = Stored::read::<Record>(value) else {
                     is_readable = false;
@@ -58,12 +60,21 @@ impl Api {
                 }
                 seen += 1;
                 if times.contains(&record.began.0) {
+                    contacts.push(record.contact);
                     let attempt = shown(record);
                     bytes += attempt.encoded_len();
                     reply.attempts.push(attempt);
                 }
                 ControlFlow::Continue(())
             })?;
+            for (attempt, contact) in reply.attempts.iter_mut().zip(contacts) {
+                if let Some(contact) = contact
+                    && let Some((_, outcome)) =
+                        row_at(store, &Outcome::key(GROUP, contact), Outcome::read)?
+                {
+                    attempt.outcome = outcome.code.map(|code| code.to_string()).unwrap_or_default();
+                }
+            }
             Ok(is_readable.then_some((reply, seen)))
         };
         // A regulator must not get a list with a hole in it.
@@ -101,5 +112,6 @@ fn shown(record: Record) -> api::CampaignAttempt {
         agent: record.agent.map(|agent| agent.to_string()).unwrap_or_default(),
         contact: record.contact.map(|contact| contact.to_string()).unwrap_or_default(),
         message: record.message,
+        outcome: String::new(),
     }
 }

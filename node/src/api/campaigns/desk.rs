@@ -1,28 +1,43 @@
 //! The lead on an agent's desk, and what they decide about it.
 
+use std::collections::BTreeMap;
+
 use tandem_cluster::{
     access::Right,
     campaigns::{
         CampaignCommand, CampaignRejection, Decision,
         attempt::{Attempt, Stage},
         lead::Lead,
+        reading::Disk,
     },
     history::EndedContact,
     ids::{AgentId, ContactId, TenantId},
     machine::history_key,
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::{entity::Agent, name::CallerNumber};
+use tandem_routing::{
+    entity::Agent,
+    name::{CallerNumber, Name},
+};
 use tonic::Status;
 
 use crate::{
     api::{Api, change::refusal, contacts::contact_id, desk::find, name, read::View},
     cluster::storage::{
         GROUP, Store,
-        leads::{campaigns_of, numbers_beside},
-        row_at,
+        leads::{OnDisk, campaigns_of, numbers_beside},
+        read_aside, row_at,
     },
 };
+
+const OTHER_CALL: &str = "other-call";
+
+/// What a desk has found on the disk about the person in one contact.
+pub(in crate::api) struct LeadInCall {
+    contact: ContactId,
+    /// With its campaign.
+    lead: Option<(Name, Lead)>,
+}
 
 /// The attempt that an agent looks at or has, if it is in sight.
 fn attempt_of<'a>(view: View<'a>, agent: &Agent) -> Option<&'a Attempt> {
@@ -31,7 +46,7 @@ fn attempt_of<'a>(view: View<'a>, agent: &Agent) -> Option<&'a Attempt> {
     (row.tenant == view.tenant && view.campaign(&row.campaign).is_ok()).then_some(row)
 }
 
-fn shown(lead: &Lead) -> api::Lead {
+pub(super) fn shown(lead: &Lead) -> api::Lead {
     let attribute = |(title, value): &(String, String)| api::LeadAttribute {
         title: title.clone(),
         value: value.clone(),
@@ -44,8 +59,7 @@ fn shown(lead: &Lead) -> api::Lead {
         consent_source: lead.consent_source.clone(),
         consent_ends_utc_ms: lead.consent_ends.map_or(0, |ends| ends.0),
         attributes: lead.attributes.iter().map(attribute).collect(),
-        has_opted_out: false,
-        refusal: String::new(),
+        ..api::Lead::default()
     }
 }
 
@@ -56,7 +70,9 @@ impl Api {
             Stage::Preview(_) => ("preview", row.until),
             Stage::Summoning | Stage::Ringing(_) | Stage::Connecting => ("calling", None),
             Stage::Talking => ("talking", None),
-            Stage::Lost | Stage::Waiting | Stage::Hearing | Stage::Cancelled => return None,
+            // The flow has led them into the agent's queue.
+            Stage::Hearing => (OTHER_CALL, None),
+            Stage::Lost | Stage::Waiting | Stage::Greeting | Stage::Cancelled => return None,
         };
         Some(api::DeskLead {
             contact: row.contact.to_string(),
@@ -79,6 +95,60 @@ impl Api {
         })
     }
 
+    /// The lead who has called back, or whom an agent calls. The latest campaign that has their number counts.
+    pub(in crate::api) async fn lead_in_other_call(
+        &self,
+        tenant: &str,
+        agent: &Name,
+        known: &mut Option<LeadInCall>,
+    ) -> Result<Option<api::DeskLead>, Status> {
+        let look = |view: View<'_>| {
+            let contact = view.contact_of(find(view, agent)?);
+            let Some(row) = contact.and_then(|id| view.machine.queue().contacts().get(&id)) else {
+                return Ok(None);
+            };
+            let campaigns = view.machine.campaigns().iter_from(&(view.tenant, Name::before_all()));
+            let own = campaigns.take_while(|campaign| campaign.tenant == view.tenant);
+            let in_sight = own.filter(|campaign| view.campaign(&campaign.name).is_ok());
+            let campaigns = BTreeMap::from_iter(in_sight.map(|row| (row.id, row.name.clone())));
+            let has_opted_out = view.machine.has_opted_out(view.tenant, &row.caller);
+            Ok((!campaigns.is_empty())
+                .then(|| (row.id, row.caller.clone(), has_opted_out, campaigns)))
+        };
+        let (_, Some((contact, caller, has_opted_out, campaigns))) =
+            self.look(tenant, 0, look).await?
+        else {
+            return Ok(None);
+        };
+        if known.as_ref().is_none_or(|known| known.contact != contact) {
+            let number = caller.clone();
+            let read = move |store: &Store| {
+                for (id, name) in campaigns.into_iter().rev() {
+                    if let Some((_, lead)) = OnDisk(store).lead_with_number(GROUP, id, &number)? {
+                        return Ok(Some((name, lead)));
+                    }
+                }
+                Ok(None)
+            };
+            let lead = read_aside(&self.core()?.store, read).await.map_err(|error| {
+                Status::unavailable(format!("this node cannot read its leads: {error}"))
+            })?;
+            *known = Some(LeadInCall { contact, lead });
+        }
+        let is_personal = self.caller.has(Right::CallerNumbers);
+        Ok(known.as_ref().and_then(|known| known.lead.as_ref()).map(|(campaign, lead)| {
+            api::DeskLead {
+                contact: contact.to_string(),
+                campaign: campaign.to_string(),
+                stage: OTHER_CALL.to_owned(),
+                lead: is_personal.then(|| shown(lead)),
+                number: if is_personal { caller.expose().to_owned() } else { caller.to_string() },
+                has_opted_out,
+                ..api::DeskLead::default()
+            }
+        }))
+    }
+
     pub(super) async fn decide_on_lead(&self, asked: api::DecideLeadRequest) -> Result<(), Status> {
         let agent = name("agent", &asked.agent)?;
         let decision = match asked.decision.as_str() {
@@ -96,9 +166,9 @@ impl Api {
             let row = find(view, &agent)?;
             let running = attempt_of(view, row)
                 .map(|attempt| (attempt.contact, attempt.lead.numbers.clone()));
-            Ok((view.tenant, running, row.id))
+            Ok((view.tenant, running, view.contact_of(row), row.id))
         };
-        let (_, (tenant, running, agent_id)) =
+        let (_, (tenant, running, in_call, agent_id)) =
             self.look(&asked.tenant, api::Consistency::Linearizable.into(), look).await?;
         let no_lead = || {
             Status::failed_precondition(format!(
@@ -106,7 +176,7 @@ impl Api {
             ))
         };
         let contact = match asked.contact.as_str() {
-            "" => running.as_ref().map(|(contact, _)| *contact).ok_or_else(no_lead)?,
+            "" => running.as_ref().map(|(contact, _)| *contact).or(in_call).ok_or_else(no_lead)?,
             named => contact_id(named)?,
         };
         let command = match (decision, running) {

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::ControlFlow,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -12,12 +11,15 @@ use parking_lot::Mutex;
 use tandem_callcontrol::io::Screening;
 use tandem_cluster::{
     campaigns::{
-        CampaignCommand, Pick,
-        dialler::{Dialler, ROUND, Row, Staff, Surroundings, Survey},
+        CampaignCommand,
+        dialler::{Dialler, ROUND, Staff, Surroundings, Survey},
+        lead::NumberSet,
+        reading::{Disk, Row},
+        stored::Stored,
     },
     ids::{QueueId, TenantId},
 };
-use tandem_raft_store::{Order, StoreError};
+use tandem_raft_store::StoreError;
 use tandem_routing::{
     entity::{Agent, Calendar, LoginState},
     ids::CalendarId,
@@ -31,7 +33,11 @@ use crate::{
     calendar::Source,
     cluster::{
         consensus::{Core, Then},
-        storage::{Store, history, registers},
+        storage::{
+            GROUP, Store, history,
+            leads::{OnDisk, campaigns_of},
+            read_aside, registers,
+        },
     },
     leads::zone_named,
     ticks,
@@ -60,18 +66,15 @@ impl ThisNode {
     }
 }
 
-impl Surroundings for ThisNode {
+impl Disk for ThisNode {
     type Error = StoreError;
 
     fn rows(&self, from: &[u8], to: &[u8], most: usize) -> Result<Vec<Row>, StoreError> {
-        let mut rows = Vec::new();
-        self.store.history_scan((from, to), Order::Rising, |key, value| {
-            rows.push((key.to_vec(), value.to_vec()));
-            if rows.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        })?;
-        Ok(rows)
+        OnDisk(&self.store).rows(from, to, most)
     }
+}
 
+impl Surroundings for ThisNode {
     fn shift_s(&self, calendar: &Calendar, zone: &str, now: UtcMillis) -> Option<i32> {
         let own = self.zone_of(calendar)?;
         shift_s(
@@ -165,29 +168,75 @@ async fn round(core: &Core, dialler: &mut Dialler, staff: &Staff) -> Result<(), 
     Ok(())
 }
 
-/// Notes the numbers that a register has.
+/// Notes the numbers that a register has, and those whose area has no fresh one.
 async fn screen(core: &Core, survey: &mut Survey) -> Result<(), StoreError> {
-    let mut by_tenant: BTreeMap<TenantId, Vec<&mut Pick>> = BTreeMap::new();
-    for (tenant, pick) in survey.picks() {
-        by_tenant.entry(tenant).or_default().push(pick);
-    }
-    for (tenant, picks) in by_tenant {
+    for (tenant, rules, picks) in survey.picks().collect::<Vec<_>>() {
         let numbers: Vec<_> =
             picks.iter().flat_map(|pick| &pick.lead).flat_map(|lead| &lead.numbers).collect();
-        let mut verdicts = registers::screen_all(core, tenant, &numbers).await?.into_iter();
+        let screened = registers::screen_all(core, tenant, &numbers).await?;
+        let lacking = registers::lack_fresh_register(core, tenant, rules, &numbers).await?;
+        let mut verdicts = screened.into_iter().zip(lacking);
+        let refusing =
+            refusing_elsewhere(core, tenant, numbers.into_iter().cloned().collect()).await?;
         for pick in picks {
             let count = pick.lead.as_ref().map_or(0, |lead| lead.numbers.len());
+            let (mut has_usable_number, mut lacks_register) = (false, false);
             for (place, verdict) in verdicts.by_ref().take(count).enumerate() {
                 match verdict {
-                    Screening::Free => {}
-                    Screening::Listed(_) => pick.registered.add(place),
+                    (Screening::Free, false) => {
+                        has_usable_number |= !pick.progress.wrong.has(place)
+                    }
+                    (Screening::Free, true) => {
+                        pick.registered.add(place);
+                        lacks_register = true;
+                    }
+                    (Screening::Listed(_), _) => pick.registered.add(place),
                     // The register has just been replaced, so the lead gets a later turn.
-                    Screening::Unknown => pick.is_busy = true,
+                    (Screening::Unknown, _) => pick.is_busy = true,
                 }
+            }
+            pick.is_busy |= lacks_register && !has_usable_number;
+            if pick
+                .lead
+                .iter()
+                .flat_map(|lead| &lead.numbers)
+                .any(|number| refusing.contains(number))
+            {
+                pick.registered = NumberSet::ALL;
             }
         }
     }
     Ok(())
+}
+
+/// Those of these numbers whose lead, in any campaign, has another that has opted out. A refusal often names only one number,
+/// and apply cannot read who else has it.
+async fn refusing_elsewhere(
+    core: &Core,
+    tenant: TenantId,
+    numbers: Vec<CallerNumber>,
+) -> Result<BTreeSet<CallerNumber>, StoreError> {
+    let campaigns = core.view(|replica, _| campaigns_of(&replica.0, tenant));
+    if campaigns.len() < 2 {
+        return Ok(BTreeSet::new());
+    }
+    let read = move |store: &Store| {
+        let (disk, mut leads) = (OnDisk(store), Vec::new());
+        for campaign in campaigns {
+            for number in disk.having(&numbers, |number| Stored::holder(GROUP, campaign, number))? {
+                leads.extend(
+                    disk.lead_with_number(GROUP, campaign, number)?.map(|(_, lead)| lead.numbers),
+                );
+            }
+        }
+        Ok(leads)
+    };
+    let mut leads = read_aside(&core.store, read).await?;
+    core.view(|replica, _| {
+        leads
+            .retain(|numbers| numbers.iter().any(|number| replica.0.has_opted_out(tenant, number)));
+    });
+    Ok(leads.into_iter().flatten().collect())
 }
 
 #[cfg(test)]

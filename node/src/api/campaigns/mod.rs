@@ -1,11 +1,16 @@
 //! `Campaigns`: their progress, their leads, what agents decide, and the leader's dialling.
 
 mod attempts;
+mod changes;
+mod choice;
 mod desk;
 mod dialling;
+mod fields;
 mod leads;
 mod places;
 mod progress;
+mod refusals;
+mod sorting;
 
 use std::sync::Arc;
 
@@ -91,6 +96,29 @@ impl Campaigns for Api {
         request: Request<api::ImportLeadsRequest>,
     ) -> Answer<api::LeadsReply> {
         self.take_file_of_leads(request.into_inner(), leads::Run::Plan).await.map(Response::new)
+    }
+
+    async fn list_leads(
+        &self,
+        request: Request<api::ListLeadsRequest>,
+    ) -> Answer<api::ListLeadsReply> {
+        self.page_of_leads(request.into_inner()).await.map(Response::new)
+    }
+
+    async fn close_leads(
+        &self,
+        request: Request<api::ChangeLeadsRequest>,
+    ) -> Answer<api::ChangeLeadsReply> {
+        self.change_chosen_leads(request.into_inner(), choice::Wish::Close).await.map(Response::new)
+    }
+
+    async fn reopen_leads(
+        &self,
+        request: Request<api::ChangeLeadsRequest>,
+    ) -> Answer<api::ChangeLeadsReply> {
+        self.change_chosen_leads(request.into_inner(), choice::Wish::Reopen)
+            .await
+            .map(Response::new)
     }
 
     async fn start(&self, request: Request<api::CampaignRequest>) -> Answer<api::Campaign> {

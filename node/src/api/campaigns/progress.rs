@@ -72,7 +72,11 @@ fn shown(
         match attempt.stage {
             Stage::Preview(_) => previewed += 1,
             Stage::Summoning | Stage::Ringing(_) | Stage::Lost | Stage::Cancelled => ringing += 1,
-            Stage::Waiting | Stage::Connecting | Stage::Talking | Stage::Hearing => talking += 1,
+            Stage::Waiting
+            | Stage::Connecting
+            | Stage::Talking
+            | Stage::Greeting
+            | Stage::Hearing => talking += 1,
         }
     }
     let is_finished = row.leads > 0 && row.open_leads() == 0 && previewed + ringing + talking == 0;
@@ -98,7 +102,7 @@ fn shown(
         state: state.to_owned(),
         notice: notice.unwrap_or_default(),
         leads: row.leads,
-        fresh: row.leads - row.fresh.0,
+        fresh: row.fresh_leads(),
         waiting: row.waiting,
         previewed,
         ringing,
@@ -146,16 +150,26 @@ fn notice(
         return None;
     } else if open_zones(view.machine, row, footing.utc, node).is_none() {
         "it is outside its hours for all its leads".to_owned()
+    } else if needs_agents && floor.at_work == 0 && floor.unskilled > 0 {
+        format!("none of the agents at work has the skills that queue {} requires", rules.queue)
     } else if needs_agents && floor.at_work == 0 {
         format!("no agent of queue {} is logged in with a phone", rules.queue)
     } else if needs_agents && floor.at_work <= rules.keep_free {
         "all its agents are kept free for incoming calls; lower --keep-free".to_owned()
+    } else if needs_agents && floor.at_work == floor.on_break {
+        "all its agents are on a break, or otherwise not ready".to_owned()
+    } else if needs_agents && floor.at_work - floor.on_break <= rules.keep_free {
+        "its agents who are not on a break are kept free for incoming calls".to_owned()
     } else if *failures >= FAILURES_MAX {
         format!(
             "its last {failures} calls have failed or met wrong numbers, so it calls slowly until one gets through; `tandem trunk list` shows the trunks"
         )
-    } else if row.fresh.0 == row.leads && view.machine.attempts_of(row.id).next().is_none() {
-        "its remaining leads wait for their next try, or for their hours".to_owned()
+    } else if row.fresh_leads() == 0 && view.machine.attempts_of(row.id).next().is_none() {
+        let has_registers = !view.machine.registers_in_force(row.tenant).is_empty();
+        let register = if has_registers { ", a fresh register of their area" } else { "" };
+        format!(
+            "its remaining leads wait for their next try, their hours{register}, or the end of another call with them"
+        )
     } else if floor.callers_wait {
         "incoming callers wait for its agents, and go first".to_owned()
     } else if is_predictive && floor.automatic == 0 {

@@ -382,8 +382,11 @@ pub(crate) fn lists(
         }
         for row in view.machine.registers_of(view.tenant).filter(|row| row.next.is_none()) {
             let list = lists.entry(row.list.clone()).or_default();
+            if list.registered == 0 || row.date.0 < list.oldest_register_date_utc_ms {
+                list.oldest_register_date_utc_ms = row.date.0;
+            }
             list.registered += row.numbers;
-            list.register_date_utc_ms = row.date.0;
+            list.register_date_utc_ms = list.register_date_utc_ms.max(row.date.0);
         }
         for name in protecting {
             let list = lists.entry(name.clone()).or_default();

@@ -79,6 +79,8 @@ impl Api {
         asked: api::EraseCallerRequest,
     ) -> Result<api::EraseCallerReply, Status> {
         let mut spellings = self.spellings_of(&asked.tenant, &asked.caller).await?;
+        // A refusal stays after an erasure. In the list, the reply names it, and somebody can remove it.
+        self.move_refusals_to_list(self.tenant(&asked.tenant).await?, spellings.clone()).await?;
         let (mut contacts, mut visits, mut listed) = (Cursor::Begin, Cursor::Begin, Cursor::Begin);
         let (mut last_agents, mut reservations) = (Cursor::Begin, Cursor::Begin);
         // Rows of the state are erased by their keys, so the log must be told how those spell the caller.

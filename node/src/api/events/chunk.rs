@@ -50,6 +50,7 @@ pub(crate) struct Prepared {
     pub(super) tenant: TenantId,
     pub(super) whole_number: String,
     pub(super) answers: std::collections::BTreeMap<String, String>,
+    pub(super) reference: String,
     /// Of `agent` and `to_agent`: another tenant has an agent of that name, and the event's has none.
     pub(super) is_lent: [bool; 2],
     /// Of the same: it is not known to be the tenant's own.
@@ -130,13 +131,13 @@ pub(super) async fn read(
 fn prepare(state: &State, row: FeedRow) -> Vec<Prepared> {
     let tenants: Vec<_> = row.records.iter().map(|record| record.tenant).collect();
     let whole = records::events(row.clone(), CallerNumbers::Shown)
-        .map(|event| (event.caller, event.answers));
+        .map(|event| (event.caller, event.answers, event.reference));
     let events = records::events(row, CallerNumbers::Hidden).zip(whole).zip(tenants);
-    let prepared = events.map(|((event, (whole_number, answers)), tenant)| {
+    let prepared = events.map(|((event, (whole_number, answers, reference)), tenant)| {
         let agents = [&event.agent, &event.to_agent];
         let is_lent = agents.map(|agent| is_foreign(state, tenant, agent));
         let is_unknown = agents.map(|agent| is_unknown(state, tenant, &event, agent));
-        Prepared { event, tenant, whole_number, answers, is_lent, is_unknown }
+        Prepared { event, tenant, whole_number, answers, reference, is_lent, is_unknown }
     });
     prepared.collect()
 }

@@ -137,7 +137,7 @@ pub(super) fn kind(what: &What) -> &'static str {
         What::ContactErased { .. } => "contact-erased",
         What::AlertFired(_) => "alert-fired",
         What::AlertEnded { .. } => "alert-ended",
-        What::AttemptEnded { .. } => "attempt-ended",
+        What::AttemptEnded { .. } | What::AttemptWithReferenceEnded { .. } => "attempt-ended",
         What::AnswersSaved { .. } => "answers-saved",
         What::ReviewChanged { .. } => "review-changed",
     }

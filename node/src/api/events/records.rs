@@ -2,6 +2,7 @@
 
 use tandem_cluster::{
     alerts::Alert,
+    campaigns::{attempt::AttemptResult, lead::LeadId},
     feed::{Consulted, FeedRow, FlowExit, OverflowCause, Recipient, Record, Standing, Thing, What},
     ids::ContactId,
     outgoing::{About, PromiseStep, emergency::EmergencyCall},
@@ -435,13 +436,19 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
                 ..event
             }
         }
-        What::AttemptEnded { campaign, lead, result, contact } => Event {
-            name: campaign.to_string(),
-            lead: lead.0 + 1,
-            reason: result.word().to_owned(),
-            contact: contact.map(|id| id.to_string()).unwrap_or_default(),
-            ..event
-        },
+        What::AttemptEnded { campaign, lead, result, contact } => {
+            of_attempt(&campaign, lead, result, contact, event)
+        }
+        What::AttemptWithReferenceEnded { campaign, lead, result, contact, reference, .. } => {
+            Event {
+                reference: if numbers == CallerNumbers::Shown {
+                    reference.0
+                } else {
+                    String::new()
+                },
+                ..of_attempt(&campaign, lead, result, contact, event)
+            }
+        }
         What::AnswersSaved { contact, caller, agent, form, page, is_finished, answers } => Event {
             contact: contact.to_string(),
             caller: number(&caller),
@@ -465,6 +472,22 @@ fn said(what: What, numbers: CallerNumbers) -> Event {
             let to = if prompt.is_some() { "on" } else { "off" }.to_owned();
             Event { name: prompt.map(|it| it.to_string()).unwrap_or_default(), to, ..event }
         }
+    }
+}
+
+fn of_attempt(
+    campaign: &Name,
+    lead: LeadId,
+    result: AttemptResult,
+    contact: Option<ContactId>,
+    event: Event,
+) -> Event {
+    Event {
+        name: campaign.to_string(),
+        lead: lead.0 + 1,
+        reason: result.word().to_owned(),
+        contact: contact.map(|id| id.to_string()).unwrap_or_default(),
+        ..event
     }
 }
 

@@ -114,6 +114,7 @@ impl Wanted {
         if self.numbers == api::CallerNumbers::Shown {
             event.caller.clone_from(&prepared.whole_number);
             event.answers.clone_from(&prepared.answers);
+            event.reference.clone_from(&prepared.reference);
         }
         event
     }

@@ -53,6 +53,8 @@ pub(crate) fn request_bytes_max(rule: &Rule) -> usize {
         | "Forms.Test"
         | "Reviews.Score"
         | "Campaigns.AddLeads"
+        | "Campaigns.CloseLeads"
+        | "Campaigns.ReopenLeads"
         | "Callers.Change"
         | "Callers.Check"
         | "Callers.LoadRegister"

@@ -7,7 +7,7 @@ use tandem_cluster::{
         Blocks,
         block::{Grain, Place, Subject},
     },
-    planning::figures::read_work,
+    planning::figures::{read_work, read_work_in_pauses},
 };
 use tandem_planning::{
     adherence::{Asked, Duty, Sums},
@@ -15,6 +15,7 @@ use tandem_planning::{
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
+    Listening,
     entity::{Agent, LoginState, WorkState},
     ids::{AgentId, SiteId},
 };
@@ -39,15 +40,18 @@ const STATES: [&str; 5] = ["absent", "not-ready", "unplanned", "excused", "worki
 /// The agents' figures of the quarter that runs, and the moment up to which they count.
 pub(super) struct Running {
     blocks: Option<(Place, Blocks)>,
+    breaks: Option<(Place, Blocks)>,
     until_ms: u64,
 }
 
 impl Api {
     pub(super) async fn running_work(&self, tenant: &str) -> Result<Running, Status> {
         let until_ms = self.core()?.utc().0;
-        let look = |view: View<'_>| Ok(view.machine.open_blocks(Subject::Agent, view.now));
-        let (_, blocks) = self.look(tenant, api::Consistency::Linearizable.into(), look).await?;
-        Ok(Running { blocks, until_ms })
+        let look = |view: View<'_>| {
+            let open = |subject| view.machine.open_blocks(subject, view.now);
+            Ok(Running { blocks: open(Subject::Agent), breaks: open(Subject::Break), until_ms })
+        };
+        Ok(self.look(tenant, api::Consistency::Linearizable.into(), look).await?.1)
     }
 }
 
@@ -113,20 +117,25 @@ pub(super) fn reply(
         let grain = if is_by_hours { Grain::Hour } else { Grain::Quarter };
         let part = time.start.max(day).next_multiple_of(grain.ms())..time.end.min(day + DAY_MS);
         let mut worked: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        let mut add = |begins: u64, block: &[u8]| {
-            let own = worked.entry(begins).or_insert_with(|| vec![0; duties.len()]);
-            read_work(block, &[sources.tenant], &mut |_, member, worked_ms| {
-                places.get(member.agent).into_iter().for_each(|at| own[*at] += worked_ms);
-            })
-        };
-        // The quarter may have been written since the look at the state.
-        let open_key = running.blocks.as_ref().map(|(place, _)| place.key(GROUP));
-        let is_open = |key: &[u8]| open_key.as_ref().is_some_and(|open| key.starts_with(open));
-        sources.each_block((Subject::Agent, grain), part.clone(), |begins, key, block| {
-            if is_open(key) { Ok(()) } else { add(begins, block) }
-        })?;
-        for (_, block) in running.blocks.iter().flat_map(|(_, blocks)| blocks) {
-            add(open, block).map_err(|error| Status::internal(error.to_string()))?;
+        for (subject, open_blocks) in
+            [(Subject::Agent, &running.blocks), (Subject::Break, &running.breaks)]
+        {
+            let read = if subject == Subject::Agent { read_work } else { read_work_in_pauses };
+            let mut add = |begins: u64, block: &[u8]| {
+                let own = worked.entry(begins).or_insert_with(|| vec![0; duties.len()]);
+                read(block, &[sources.tenant], &mut |_, member, worked_ms| {
+                    places.get(member.agent).into_iter().for_each(|at| own[*at] += worked_ms);
+                })
+            };
+            // The quarter may have been written since the look at the state.
+            let open_key = open_blocks.as_ref().map(|(place, _)| place.key(GROUP));
+            let is_open = |key: &[u8]| open_key.as_ref().is_some_and(|open| key.starts_with(open));
+            sources.each_block((subject, grain), part.clone(), |begins, key, block| {
+                if is_open(key) { Ok(()) } else { add(begins, block) }
+            })?;
+            for (_, block) in open_blocks.iter().flat_map(|(_, blocks)| blocks) {
+                add(open, block).map_err(|error| Status::internal(error.to_string()))?;
+            }
         }
         for begins in part.clone().step_by(grain.ms() as usize) {
             let (period, worked) =
@@ -158,6 +167,7 @@ pub(super) fn now(
     let now_ms = sources.now_ms;
     let shown = |(agent, duty): (&Agent, Duty)| {
         let reason = match &agent.work {
+            WorkState::Paused { why, .. } if Listening::has_word(why.word()) => None,
             WorkState::NotReady(why) | WorkState::Paused { why, .. } => Some(why.word()),
             _ => None,
         };

@@ -9,11 +9,14 @@ use tandem_cluster::{
     limits::{COMMAND_BYTES_MAX, IDEMPOTENCY_KEY_LEN_MAX},
     planning::{
         PlanningCommand,
-        imports::{ImportCommand, ImportSpec, Imported, Part},
+        imports::{Content, ImportCommand, ImportSpec, Imported, Part},
     },
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::{command::Rejection, encode::append, name::Name, time::UtcMillis};
+use tandem_routing::{
+    command::Rejection, encode::append, entity::Channel, name::Name, time::UtcMillis,
+    versions::SAFE_DEFAULTS_SINCE,
+};
 use tonic::Status;
 
 use super::{
@@ -166,7 +169,18 @@ impl Api {
         let import = match purpose {
             Purpose::Plan => shown(PLANNED, &spec),
             Purpose::Import => {
-                let parts = parts_of_history(&past);
+                let mut parts = parts_of_history(&past);
+                let channel = past.channel.filter(|channel| *channel != Channel::Voice);
+                let version = self.core()?.view(|replica, _| replica.0.header().machine_version);
+                match channel {
+                    Some(channel) if version >= SAFE_DEFAULTS_SINCE => {
+                        parts.push(Part { day: 0, serial: 0, content: Content::Channel(channel) });
+                    }
+                    Some(channel) => notes.push(format!(
+                        "import it again after the upgrade, because staffing can only then go by its channel {channel}"
+                    )),
+                    None => {}
+                }
                 self.load(tenant, spec, parts, &time_zone, asked.idempotency_key).await?
             }
         };

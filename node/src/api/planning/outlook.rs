@@ -106,7 +106,7 @@ fn coming(sources: &Sources, now: Quarter) -> Result<Vec<Coming>, Status> {
             && let [before, running, next] = forecast.quarters[..]
         {
             let offered = [before, running, next].map(|expected| expected.offered.mean);
-            all.push(Coming { offered, likes: sources.made_up_likes(past.queue, &agents) });
+            all.push(Coming { offered, likes: sources.made_up_likes(past.queue, &agents)? });
         }
         Ok(())
     })?;

@@ -206,7 +206,7 @@ impl Sources {
                             cover(covered.entry(row.agent.clone()).or_default(), span(row));
                         }
                     }
-                    Content::Names(_) | Content::Quarters(_) => {}
+                    Content::Names(_) | Content::Quarters(_) | Content::Channel(_) => {}
                 }
             })?;
             for (agent, mut spans) in own_time_off {

@@ -5,6 +5,7 @@ use std::{
     ops::{ControlFlow, Range},
 };
 
+use tandem_cluster::planning::imports::{Content, Imported};
 use tandem_planning::{
     forecast::{Estimate, forecast},
     spans::{Span, joined, overlap_ms},
@@ -137,8 +138,14 @@ impl Sources {
                 }
             }
             let quarters = 0..wanted.end.since(wanted.start);
-            let likes =
-                likes.remove(&queue.id).unwrap_or_else(|| self.made_up_likes(queue, &agents));
+            let likes = match likes.remove(&queue.id) {
+                Some(likes) => likes,
+                None => {
+                    let likes = self.made_up_likes(queue, &agents)?;
+                    notes.extend(self.assumed_channel(queue, &agents, &likes, &owners));
+                    likes
+                }
+            };
             let is_live =
                 likes.iter().any(|like| matches!(like.channel, Channel::Voice | Channel::Chat));
             lines.push(Line {
@@ -313,11 +320,54 @@ impl Sources {
         Ok(likes)
     }
 
-    /// One caller for each of a queue's numbers and each site. They call, unless none of its agents takes calls.
-    pub(super) fn made_up_likes(&self, queue: &Queue, agents: &[&Agent]) -> Vec<Arrived> {
+    /// A note on the channel for which a queue without contacts is planned, if its agents take another too.
+    fn assumed_channel(
+        &self,
+        queue: &Queue,
+        agents: &[&Agent],
+        likes: &[Arrived],
+        owners: &BTreeSet<TenantId>,
+    ) -> Option<String> {
+        let channel = likes.first()?.channel;
+        let mut own = agents.iter().filter(|agent| agent.queues.contains(&queue.id));
+        let takes_other = |agent: &&Agent| {
+            Channel::ALL.into_iter().any(|other| other != channel && agent.capacity.most(other) > 0)
+        };
+        own.any(takes_other).then(|| {
+            format!(
+                "{} has had few contacts, and is planned for the channel {channel}; a column \"channel\" in its history can name another",
+                self.queue_name(queue, owners)
+            )
+        })
+    }
+
+    /// The channel that the latest import of a queue's history has named, unless that is voice.
+    fn imported_channel(&self, queue: &Queue) -> Result<Option<Channel>, Status> {
+        let what = Imported::History { queue: queue.name.clone() };
+        let mut channel = None;
+        if let Some(import) =
+            self.plans(queue.tenant)?.imports.iter().rfind(|row| row.spec.what == what)
+        {
+            self.each_part(import.id, 0..1, |part| {
+                if let Content::Channel(named) = part.content {
+                    channel = Some(named);
+                }
+            })?;
+        }
+        Ok(channel)
+    }
+
+    /// One caller for each of a queue's numbers and each site. Unless its history names their channel, it is the first that
+    /// one of its agents takes.
+    pub(super) fn made_up_likes(
+        &self,
+        queue: &Queue,
+        agents: &[&Agent],
+    ) -> Result<Vec<Arrived>, Status> {
         let own = || agents.iter().filter(|agent| agent.queues.contains(&queue.id));
         let is_taken = |channel: &Channel| own().any(|agent| agent.capacity.most(*channel) > 0);
-        let channel = Channel::ALL.into_iter().find(is_taken).unwrap_or(Channel::Voice);
+        let usual = Channel::ALL.into_iter().find(is_taken).unwrap_or(Channel::Voice);
+        let channel = self.imported_channel(queue)?.unwrap_or(usual);
         let numbers =
             self.state.numbers().iter().filter(|number| number.queue == queue.id).take(LIKES_MAX);
         let mut ways: Vec<_> = numbers
@@ -345,7 +395,7 @@ impl Sources {
                 self.state.sites().iter().map(|site| Arrived { ingress: site.id, ..like.clone() }),
             );
         }
-        likes
+        Ok(likes)
     }
 
     /// The skills that a queue and its numbers ask for.

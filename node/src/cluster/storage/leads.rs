@@ -1,19 +1,27 @@
 //! Deletes what campaigns no longer need on this node's disk, and erases people from their leads and attempts.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
 use tandem_cluster::{
     campaigns::{
         CampaignId,
         lead::{Lead, LeadId, RetryPlace},
+        reading::Disk,
         stored::{Person, Record, Stored, Try},
     },
     history::erasure::Erasure,
     ids::{ContactId, TenantId},
     machine::Machine,
 };
-use tandem_raft_store::{Row, StoreError};
-use tandem_routing::{name::CallerNumber, versions::SAFE_DEFAULTS_SINCE};
+use tandem_raft_store::{Order, Row, StoreError};
+use tandem_routing::{
+    name::{CallerNumber, Name},
+    time::ClusterTime,
+    versions::SAFE_DEFAULTS_SINCE,
+};
 
 use super::{GROUP, Store, first_in, history, old_entries::OldEntries, read_aside, row_at};
 use crate::cluster::consensus::Core;
@@ -21,6 +29,37 @@ use crate::cluster::consensus::Core;
 /// Tries and records per read, and reads per check. That is more than can be written between two checks.
 const ROWS_PER_PAGE: usize = 1_000;
 const PAGES_PER_CHECK: usize = 40;
+
+/// The store, as the rules of campaigns read it. It blocks on the disk.
+pub(crate) struct OnDisk<'a>(pub(crate) &'a Store);
+
+impl Disk for OnDisk<'_> {
+    type Error = StoreError;
+
+    fn rows(&self, from: &[u8], to: &[u8], most: usize) -> Result<Vec<Row>, StoreError> {
+        let mut rows = Vec::new();
+        self.0.history_scan((from, to), Order::Rising, |key, value| {
+            rows.push((key.to_vec(), value.to_vec()));
+            if rows.len() < most { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        })?;
+        Ok(rows)
+    }
+}
+
+impl OnDisk<'_> {
+    /// Those of many things that have a row. Asking for all at once is far faster than reading each.
+    pub(crate) fn having<T>(
+        &self,
+        things: impl IntoIterator<Item = T>,
+        key_of: impl Fn(&T) -> Vec<u8>,
+    ) -> Result<Vec<T>, StoreError> {
+        let mut keyed = Vec::from_iter(things.into_iter().map(|thing| (key_of(&thing), thing)));
+        keyed.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+        let (keys, things): (Vec<_>, Vec<_>) = keyed.into_iter().unzip();
+        let found = things.into_iter().zip(self.0.history_has(&keys)?);
+        Ok(found.filter_map(|(thing, is_there)| is_there.then_some(thing)).collect())
+    }
+}
 
 /// Goes on with a reading of all tries and records behind the key `place`, and starts over at the end.
 pub(super) async fn drop_old(core: &Core, place: &mut Option<Vec<u8>>) -> Result<(), StoreError> {
@@ -94,11 +133,7 @@ pub(crate) fn numbers_beside(
 ) -> Result<BTreeSet<CallerNumber>, StoreError> {
     let mut numbers = BTreeSet::from([number.clone()]);
     for campaign in campaigns {
-        if let Some((_, id)) =
-            row_at(store, &Stored::holder(GROUP, *campaign, number), Stored::read::<LeadId>)?
-            && let Some((_, Some(lead))) =
-                row_at(store, &Stored::lead(GROUP, *campaign, id), Stored::read::<Option<Lead>>)?
-        {
+        if let Some((_, lead)) = OnDisk(store).lead_with_number(GROUP, *campaign, number)? {
             numbers.extend(lead.numbers);
         }
     }
@@ -155,11 +190,15 @@ pub(super) async fn erase(
     erased: &mut Erased,
 ) -> Result<(), StoreError> {
     let (campaigns, version) = store.read(|replica, _| {
-        (campaigns_of(&replica.0, erasure.tenant), replica.0.header().machine_version)
+        let own = replica.0.campaigns().iter().filter(|row| row.tenant == erasure.tenant);
+        (
+            BTreeMap::from_iter(own.map(|row| (row.id, row.name.clone()))),
+            replica.0.header().machine_version,
+        )
     });
     // Files may have these keys although their rows have expired, or were deleted just before a crash.
     for number in &erasure.spellings {
-        let holders = campaigns.iter().map(|campaign| Stored::holder(GROUP, *campaign, number));
+        let holders = campaigns.keys().map(|campaign| Stored::holder(GROUP, *campaign, number));
         old_entries.note_deleted(holders.map(|key| [key.clone(), key]));
         old_entries.note_deleted([Stored::tries(GROUP, erasure.tenant, number)]);
     }
@@ -168,7 +207,7 @@ pub(super) async fn erase(
         let mut traces = Traces::default();
         for number in &erasure.spellings {
             traces.find_leads(store, &erasure, number, &campaigns)?;
-            traces.find_attempts(store, &erasure, number)?;
+            traces.find_attempts(store, &erasure, number, &campaigns)?;
         }
         Ok(traces)
     };
@@ -197,24 +236,37 @@ impl Traces {
         store: &Store,
         erasure: &Erasure,
         number: &CallerNumber,
-        campaigns: &[CampaignId],
+        campaigns: &BTreeMap<CampaignId, Name>,
     ) -> Result<(), StoreError> {
-        for campaign in campaigns {
+        for campaign in campaigns.keys() {
             let holder = Stored::holder(GROUP, *campaign, number);
             let found = row_at(store, &holder, Stored::read::<LeadId>)?;
             let Some((written, id)) = found.filter(|(written, _)| *written <= erasure.asked) else {
                 continue;
             };
-            let key = Stored::lead(GROUP, *campaign, id);
-            if let Some((_, Some(lead))) = row_at(store, &key, Stored::read::<Option<Lead>>)? {
-                self.of_other_numbers.extend(
-                    lead.numbers.iter().map(|other| Stored::holder(GROUP, *campaign, other)),
-                );
-
-                self.blanked.push((key, Stored::value(written, &None::<Lead>)));
+            if let Some((_, lead)) = OnDisk(store).lead_with_number(GROUP, *campaign, number)? {
+                self.blank_lead(store, (*campaign, id), &lead, written)?;
             }
             self.holders.push(holder);
         }
+        Ok(())
+    }
+
+    fn blank_lead(
+        &mut self,
+        store: &Store,
+        (campaign, id): (CampaignId, LeadId),
+        lead: &Lead,
+        written: ClusterTime,
+    ) -> Result<(), StoreError> {
+        let reference = Stored::reference(GROUP, campaign, &lead.reference);
+        if OnDisk(store).value(&reference)? == Some(id) {
+            self.of_other_numbers.insert(reference);
+        }
+        self.of_other_numbers
+            .extend(lead.numbers.iter().map(|other| Stored::holder(GROUP, campaign, other)));
+        self.blanked
+            .push((Stored::lead(GROUP, campaign, id), Stored::value(written, &None::<Lead>)));
         Ok(())
     }
 
@@ -223,6 +275,7 @@ impl Traces {
         store: &Store,
         erasure: &Erasure,
         number: &CallerNumber,
+        campaigns: &BTreeMap<CampaignId, Name>,
     ) -> Result<(), StoreError> {
         let [mut after, end] = Stored::tries(GROUP, erasure.tenant, number);
 
@@ -241,6 +294,16 @@ impl Traces {
                     Stored::record(GROUP, erasure.tenant, &tried.campaign, tried.attempt);
                 if let Some((written, record)) = row_at(store, &record_key, Stored::read::<Record>)?
                 {
+                    let is_its_campaign = |(id, name): &(&CampaignId, &Name)| {
+                        **name == tried.campaign && id.0 < tried.attempt.0
+                    };
+                    // A correction may have given the lead other numbers since.
+                    if let Some((campaign, _)) = campaigns.iter().find(is_its_campaign)
+                        && let Some(lead) = OnDisk(store).lead(GROUP, *campaign, record.lead)?
+                        && !lead.numbers.contains(number)
+                    {
+                        self.blank_lead(store, (*campaign, record.lead), &lead, written)?;
+                    }
                     // An attempt's first contact has its ordinal.
                     self.calls.insert(ContactId { group: GROUP, ordinal: tried.attempt.0 });
                     self.calls.extend(record.contact);

@@ -1,14 +1,17 @@
 //! Looks numbers up in the registers on this node's disk.
 
+use std::{collections::BTreeMap, ops::Range};
+
 use tandem_callcontrol::io::Screening;
 use tandem_cluster::{
     ids::{Ordinal, TenantId},
     outgoing::registers::Block,
 };
+use tandem_numbers::Plan;
 use tandem_raft_store::StoreError;
-use tandem_routing::name::CallerNumber;
+use tandem_routing::{name::CallerNumber, settings::campaign::CampaignRules};
 
-use super::{GROUP, Store, first_in, history};
+use super::{GROUP, Store, first_in, history, read_aside};
 use crate::cluster::consensus::Core;
 
 /// Whether a tenant's registers bar a number. A node that is still fetching its history asks the others.
@@ -84,6 +87,68 @@ pub(crate) async fn screen_all(
     };
     // The task was cancelled with the runtime, or has panicked, which is logged.
     tokio::task::spawn_blocking(read).await.unwrap_or(Err(StoreError::Closed))
+}
+
+/// The digits that a regulator's file covers as a whole. That of North America is an area code, and any other is a country.
+fn area_of(number: &CallerNumber) -> Option<u64> {
+    let code = Plan::of_number(number.expose())?.code;
+    let digits = if code == "1" { number.expose().get(1..5)? } else { code };
+    digits.parse().ok()
+}
+
+/// The entries that an area can have, for each length of a number.
+fn entries_of(area: u64) -> impl Iterator<Item = Range<u64>> {
+    let sizes = (4..15 - area.ilog10()).map(|digits| 10_u64.pow(digits));
+    sizes.map(move |size| area * size..(area + 1) * size)
+}
+
+fn covers(store: &Store, register: Ordinal, area: u64) -> Result<bool, StoreError> {
+    for entries in entries_of(area) {
+        let [from, to] = [Block::key(GROUP, register, entries.start), behind(register)];
+        let block = first_in(store, (&from, &to), |_, value| Block::read(value))?;
+        if block
+            .and_then(|block| block.first_from(entries.start))
+            .is_some_and(|first| first < entries.end)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// For each number, whether a campaign must wait for a fresh register of its area. It must if a list has that area only in
+/// loads that are too old. With `needs_register`, it also must if no list has it.
+pub(crate) async fn lack_fresh_register(
+    core: &Core,
+    tenant: TenantId,
+    rules: &CampaignRules,
+    numbers: &[&CallerNumber],
+) -> Result<Vec<bool>, StoreError> {
+    let (needs_register, now_ms) = (rules.needs_register, core.utc().0);
+    let loads: Vec<_> = core.view(|replica, _| {
+        let loads = replica.0.registers_in_force(tenant).into_iter();
+        let is_fresh = |date_ms: u64| now_ms < date_ms + rules.register_age_max.0;
+        loads.map(|row| (row.id, row.list.clone(), is_fresh(row.date.0))).collect()
+    });
+    if !needs_register && loads.iter().all(|(.., is_fresh)| *is_fresh) {
+        return Ok(vec![false; numbers.len()]);
+    }
+    let areas: Vec<Option<u64>> = numbers.iter().map(|number| area_of(number)).collect();
+    let read = move |store: &Store| {
+        let mut verdicts = BTreeMap::new();
+        for area in areas.iter().flatten().copied().collect::<std::collections::BTreeSet<_>>() {
+            let mut lists = BTreeMap::new();
+            for (register, list, is_fresh) in &loads {
+                if covers(store, *register, area)? {
+                    *lists.entry(list).or_insert(false) |= is_fresh;
+                }
+            }
+            let has_stale_list = lists.values().any(|is_fresh| !is_fresh);
+            verdicts.insert(area, has_stale_list || needs_register && lists.is_empty());
+        }
+        Ok(areas.iter().map(|area| area.map_or(needs_register, |area| verdicts[&area])).collect())
+    };
+    read_aside(&core.store, read).await
 }
 
 async fn has(core: &Core, register: Ordinal, number: u64) -> Option<bool> {

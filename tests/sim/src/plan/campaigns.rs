@@ -1,11 +1,20 @@
 //! Plans in which two campaigns call the same people while things fail.
 
 use serde::{Deserialize, Serialize};
-use tandem_cluster::campaigns::{CampaignCommand, Decision, Switch, attempt::Stage, lead::Lead};
+use tandem_cluster::{
+    campaigns::{
+        CampaignCommand, Decision, Switch,
+        attempt::{AttemptResult, Stage},
+        lead::Lead,
+    },
+    command::Command,
+    outgoing::OutgoingCommand,
+};
 use tandem_routing::{
-    command::{CalendarSpec, Command as QueueCommand},
-    entity::OpenHours,
-    settings::Kind,
+    command::{CalendarSpec, Command as QueueCommand, ListSpec},
+    entity::{Matches, OpenHours},
+    name::CallerNumber,
+    settings::{Kind, campaign::OPTED_OUT},
     time::UtcMillis,
 };
 
@@ -86,6 +95,27 @@ pub enum Deed {
         which: u64,
         blow: Blow,
     },
+    /// Somebody does something about one lead of a campaign.
+    Handles {
+        campaign: usize,
+        lead: u64,
+        how: Handling,
+    },
+}
+
+/// What people and programs do about a lead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Handling {
+    Close,
+    Reopen,
+    Renumber,
+    /// An agent promises them a callback for after the run.
+    Promise,
+    /// They refuse calls, and Tandem learns it from an agent, by a change of the list, or from an export.
+    OptOut,
+    List,
+    Mark,
 }
 
 pub(super) fn add_to(mut plan: Plan) -> Plan {
@@ -136,12 +166,13 @@ fn deeds(chance: &mut Chance) -> Vec<Step> {
         Blow::Relay { back_after },
         Blow::Both { back_after },
     ];
-    let deed = match chance.below(16) {
+    let deed = match chance.below(21) {
+        16.. => return handlings(chance),
         0..4 => Deed::PeopleAnswer {
             after: pick(chance, &[50, 800, 3_000, 5_900]),
             talk: pick(chance, &[300, 2_000, 9_000]),
         },
-        4..7 => Deed::PeopleRefuse(pick(chance, &[0, 0, 486, 404, 503])),
+        4..7 => Deed::PeopleRefuse(pick(chance, &[0, 0, 486, 404, 503, 607])),
         7 => Deed::Switches { campaign: chance.below(2) as usize, runs: chance.per_mille(750) },
         8..11 => Deed::Decides,
         11 => Deed::Skips,
@@ -159,6 +190,62 @@ fn deeds(chance: &mut Chance) -> Vec<Step> {
         );
     }
     steps
+}
+
+fn handlings(chance: &mut Chance) -> Vec<Step> {
+    use Handling::{Close, List, Mark, OptOut, Promise, Renumber, Reopen};
+    let stories: [&[Handling]; 7] = [
+        &[Close],
+        &[Close, Reopen],
+        &[Reopen, Reopen],
+        &[Renumber],
+        &[Promise, OptOut],
+        &[Promise, List],
+        &[Promise, Mark],
+    ];
+    // A run comes to about so many leads.
+    let (campaign, lead) = (chance.below(2) as usize, chance.below(LEADS / 3));
+    let story = pick(chance, &stories);
+    let step = |how: &Handling| Step {
+        after: chance.below(600),
+        action: Action::Campaign {
+            deed: Deed::Handles { campaign, lead, how: *how },
+            node: 1 + chance.below(NODES),
+        },
+    };
+    story.iter().map(step).collect()
+}
+
+fn command_for(world: &World, campaign: &str, id: u64, how: Handling) -> Option<Command> {
+    if !world.log.machine.has_campaign_guards() {
+        return None;
+    }
+    let (tenant, number) = (TENANT, CallerNumber::new(&format!("+49501{id:05}")));
+    match how {
+        Handling::Close => world
+            .change_of_lead(campaign, id, |found| Some(vec![found.close(AttemptResult::Closed)?])),
+        Handling::Reopen => world.change_of_lead(campaign, id, |found| Some(vec![found.reopen()?])),
+        Handling::Renumber => world.change_of_lead(campaign, id, |found| {
+            let numbers = vec![CallerNumber::new(&format!("+49503{:07}", world.now))];
+            found.renumber(Lead { numbers, ..found.lead.clone() })
+        }),
+        Handling::Promise => {
+            let due = UtcMillis(world.log.machine.queue().utc()?.0 + 10_000 * HOURS_S);
+            let queue = Some(name("sales"));
+            Some(OutgoingCommand::Promise { tenant, agent: None, queue, number, due }.into())
+        }
+        Handling::OptOut => {
+            Some(CampaignCommand::OptOut { tenant, contact: None, numbers: vec![number] }.into())
+        }
+        Handling::List => {
+            let add = [(number, Matches::Exactly)].into();
+            let change = ListSpec { list: name(OPTED_OUT), add, remove: [].into() };
+            Some(Command::Queue(QueueCommand::ChangeList { tenant, change }))
+        }
+        Handling::Mark => Some(
+            CampaignCommand::NoteRefusals { tenant, numbers: vec![number], holds: true }.into(),
+        ),
+    }
 }
 
 /// Some have two numbers, a barred one, no consent, or hours that are over or end during the run.
@@ -281,7 +368,7 @@ pub(super) fn perform(world: &mut World, deed: Deed, node: u64) -> Option<()> {
         }
         Deed::OptsOut { which } => {
             let row = attempt(which)?;
-            if row.stage == Stage::Hearing {
+            if matches!(row.stage, Stage::Greeting | Stage::Hearing) {
                 return world.type_keys(OUTSIDE, "5", 0).then_some(());
             }
             CampaignCommand::OptOut {
@@ -289,6 +376,10 @@ pub(super) fn perform(world: &mut World, deed: Deed, node: u64) -> Option<()> {
                 contact: Some(row.contact),
                 numbers: row.lead.numbers,
             }
+        }
+        Deed::Handles { campaign, lead, how } => {
+            let command = command_for(world, CAMPAIGNS.get(campaign)?, lead, how)?;
+            return world.ask(node, command, PATIENCE).map(drop);
         }
         Deed::Strikes { which, blow } => {
             let leg = world.log.machine.legs().get(&attempt(which)?.call?.leg)?;

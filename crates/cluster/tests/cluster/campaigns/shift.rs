@@ -6,8 +6,9 @@ use tandem_cluster::{
     calls::leg::{Leg, LegPhase, LegRole, Transport},
     campaigns::{
         CampaignCommand, Switch,
-        dialler::{Dialler, ROUND, Row, Staff, Surroundings},
+        dialler::{Dialler, ROUND, Staff, Surroundings},
         lead::Lead,
+        reading::{self, Row},
         stored::Stored,
     },
     command::{Command, LegEnd},
@@ -103,7 +104,7 @@ enum Person {
 #[derive(Default)]
 struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
 
-impl Surroundings for Disk {
+impl reading::Disk for Disk {
     type Error = Infallible;
 
     fn rows(&self, from: &[u8], to: &[u8], most: usize) -> Result<Vec<Row>, Infallible> {
@@ -114,7 +115,9 @@ impl Surroundings for Disk {
             .map(|(key, value)| (key.clone(), value.clone()))
             .collect())
     }
+}
 
+impl Surroundings for Disk {
     fn shift_s(&self, _: &Calendar, _: &str, _: UtcMillis) -> Option<i32> {
         None
     }

@@ -6,21 +6,24 @@ use tandem_cluster::{
         Campaign, CampaignCommand, CampaignId, CampaignRejection, Decision, Dial, LastDial, Pick,
         Switch, Turn, Wanted,
         attempt::{Attempt, AttemptId, AttemptResult, Call, Cover, Stage},
+        changes::{Change, LeadChange, LeadChanges, Standing},
         lead::{Lead, LeadId, NumberSet, Place, Progress, RetryPlace},
         stored::{Person, Record, Stored, Try},
     },
-    command::{Command, Rejection},
+    command::{Command, LegFact, Rejection},
     feed::What,
-    ids::{AgentId, ContactId, LegId, Ordinal},
+    ids::{AgentId, ContactId, LegEpoch, LegId, Ordinal},
+    outgoing::OutgoingCommand,
     visits::{ToHear, VisitState},
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Rejection as QueueRejection},
     name::CallerNumber,
+    table::Row,
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-use super::{Samples, conversations::keep};
+use super::{Samples, conversations::keep, hex};
 use crate::common::{GROUP, TENANT, name};
 
 const BEGAN: UtcMillis = UtcMillis(1_800_000_000_000);
@@ -112,6 +115,66 @@ fn commands_of_campaigns_keep_their_encoding() {
     keep(&mut samples, "past", [Past::OptedOut { tenant, numbers: vec![number()] }]);
 }
 
+// Goal: the same for what machine version 30 has brought: changes of leads, and further kinds of refusal.
+#[test]
+fn changes_of_leads_keep_their_encoding() {
+    let (tenant, campaign, turn) = (TENANT, name("spring"), Some(Place::Retry(RETRY)));
+    let standings =
+        [Standing::Turn(Place::Fresh(LeadId(3))), Standing::InAttempt(ATTEMPT), Standing::Done];
+    let results = [AttemptResult::Unwanted, AttemptResult::HungUp, AttemptResult::Closed];
+    let closings = standings.into_iter().zip(results).map(|(at, result)| Change::Close(at, result));
+    let others = [
+        Change::Reopen { turn, needs_agent: true },
+        Change::Describe(lead()),
+        Change::Renumber { to: lead(), turn, progress: progress(), tries: Vec::new() },
+    ];
+    let changes = closings.chain(others);
+    let commands: [Command; 3] = [
+        CampaignCommand::ChangeLeads(LeadChanges {
+            tenant,
+            campaign: campaign.clone(),
+            id: Some(ID),
+            read_after: Ordinal(11),
+            known: 4,
+            changes: changes
+                .map(|change| LeadChange { id: LeadId(3), lead: lead(), change })
+                .collect(),
+            added: vec![lead()],
+        })
+        .into(),
+        CampaignCommand::NoteRefusals { tenant, numbers: vec![number()], holds: true }.into(),
+        OutgoingCommand::Unwanted(LegFact { leg: LegId::default(), epoch: LegEpoch(3), fact: () })
+            .into(),
+    ];
+    assert!(commands.iter().all(|command| command.since() == 30));
+    let mut samples = Samples::read("leads-since-30.hex");
+    keep(&mut samples, "command", commands);
+    keep(&mut samples, "variants", [(Wanted::NotAtAll, Stage::Greeting)]);
+    let event = What::AttemptWithReferenceEnded {
+        campaign: campaign.clone(),
+        lead: LeadId(3),
+        result: AttemptResult::Talked,
+        contact: None,
+        first_contact: CONTACT,
+        caller: number(),
+        reference: tandem_flow::trail::Personal("7".to_owned()),
+    };
+    keep(&mut samples, "event", [event]);
+    let row = Campaign {
+        closed_fresh: 1,
+        changed: Ordinal(10),
+        doubted: vec![(LeadId(3), progress())],
+        ..Campaign::new(tenant, campaign, ID)
+    };
+    keep(&mut samples, "campaign", [row]);
+    let keys = [
+        Stored::closed(GROUP, ID, LeadId(3)),
+        Stored::reference(GROUP, ID, "7"),
+        Stored::refusal(GROUP, tenant, &number()),
+    ];
+    keep(&mut samples, "key", keys);
+}
+
 // Goal: the same for the rows of the state, and for the keys and values of the history.
 #[test]
 fn rows_of_campaigns_keep_their_encoding() {
@@ -145,7 +208,11 @@ fn rows_of_campaigns_keep_their_encoding() {
         failures: 2,
         ..Campaign::new(TENANT, name("spring"), ID)
     };
-    keep(&mut samples, "campaign", [campaign]);
+    let mut first_version = Vec::new();
+    campaign.encode_as(1, &mut first_version).unwrap();
+    let kept = samples.expect("campaign.0", &first_version);
+    assert_eq!(hex(&kept), hex(&first_version));
+    assert_eq!(Campaign::decode_older(1, &kept), Some(campaign));
     keep(&mut samples, "last-dial", [LastDial(Ordinal(11))]);
     let agent = AgentId(2);
     let ringing =

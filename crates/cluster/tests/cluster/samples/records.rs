@@ -67,7 +67,7 @@ pub(crate) fn record_label(what: &What) -> &'static str {
         What::AlertFired(_) => "alert_fired",
         What::AlertEnded { .. } => "alert_ended",
         // And this in `campaigns`.
-        What::AttemptEnded { .. } => "attempt_ended",
+        What::AttemptEnded { .. } | What::AttemptWithReferenceEnded { .. } => "attempt_ended",
         // And these in `forms`.
         What::AnswersSaved { .. } => "answers_saved",
         What::ReviewChanged { .. } => "review_changed",

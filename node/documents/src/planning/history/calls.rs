@@ -85,7 +85,7 @@ pub(super) fn read(
 
 /// A telephone system records all its calls in one table, also outgoing and internal ones.
 fn check_that_all_are_the_queues(head: &Head<'_>, rows: &[&Line]) -> Result<(), String> {
-    let Some(at) = head.column(DIALLED).filter(|_| head.column(QUEUE).is_none()) else {
+    let (Some(at), None) = (head.column(DIALLED), head.column(QUEUE)) else {
         return Ok(());
     };
     match rows.windows(2).find(|pair| cell(pair[0], Some(at)) != cell(pair[1], Some(at))) {

@@ -20,7 +20,11 @@ use super::{
     queue_log, quoted,
     times::Spelt,
 };
-use crate::lines::{self, Line};
+use crate::{
+    lines::{self, Line},
+    planning::columns,
+};
+use tandem_routing::entity::Channel;
 
 const TIME: Role = Role {
     word: "time",
@@ -58,12 +62,14 @@ pub struct Past {
     pub covers: Range<Quarter>,
     pub quarters: BTreeMap<Quarter, Came>,
     pub step_minutes: u64,
+    /// That of all its rows, if a column names it.
+    pub channel: Option<Channel>,
     pub account: Account,
 }
 
 impl Past {
     pub(super) fn of_quarters(covers: Range<Quarter>, quarters: BTreeMap<Quarter, Came>) -> Self {
-        Self { covers, quarters, step_minutes: 15, account: Account::default() }
+        Self { covers, quarters, step_minutes: 15, channel: None, account: Account::default() }
     }
 
     /// `None` if the file has no handling times.
@@ -113,7 +119,15 @@ pub fn read(text: &str, queue: &str, wrap_up_s: f32, reading: &Reading) -> Resul
         calls::read(&head, &rows, wrap_up_s, reading)?
     };
     past.tell_mean();
+    past.channel = channel_of(&rows, head.column(steps::PART));
+    past.account.reading.extend(past.channel.map(|channel| format!("the channel is {channel}")));
     Ok(past)
+}
+
+fn channel_of(rows: &[&Line], column: Option<usize>) -> Option<Channel> {
+    let named = |row: &&Line| columns::plain(cell(row, column)).parse::<Channel>().ok();
+    let first = named(rows.first()?)?;
+    rows.iter().all(|row| named(row) == Some(first)).then_some(first)
 }
 
 pub(super) fn no_such_queue<'a>(queue: &str, names: impl IntoIterator<Item = &'a str>) -> String {

@@ -85,6 +85,7 @@ pub(super) fn spread(steps: &BTreeMap<u64, Step>, reading: &Reading) -> Result<P
         covers: Quarter::at(*first)..Quarter::at(end - 1).plus(1),
         quarters,
         step_minutes: step_ms / MINUTE_MS,
+        channel: None,
         account: Account::default(),
     })
 }

@@ -99,11 +99,13 @@ pub(super) fn read(head: &Head<'_>, rows: &[&Line], reading: &Reading) -> Result
     let handling = Handling::of(head, handling::TALK, rows, reading)?;
     let offered = offered(head).unwrap_or_default();
     // Only those who were answered have a share in a sum of handling times.
-    let answered = head.column(ANSWERED).filter(|_| handling.is_sum());
+    let answered = if handling.is_sum() { head.column(ANSWERED) } else { None };
 
     let mut used = head.columns(&[DATE, TIME, END, QUEUE, PART]);
     used.extend(&offered);
-    used.extend(answered.filter(|_| offered.len() == 1).map(|at| (ANSWERED, at)));
+    if offered.len() == 1 {
+        used.extend(answered.map(|at| (ANSWERED, at)));
+    }
     used.extend(handling.columns());
     let mut account = head.account(&used)?;
 

@@ -76,7 +76,7 @@ impl Meanings {
         for text in values {
             let (asked, value) = text.split_once('=').unwrap_or_default();
             let known = MEANINGS.iter().find(|(_, word)| word.eq_ignore_ascii_case(asked.trim()));
-            let Some((meaning, _)) = known.filter(|_| !value.trim().is_empty()) else {
+            let (Some((meaning, _)), false) = (known, value.trim().is_empty()) else {
                 return Err(format!(
                     "{} gives no meaning; write work=VALUE, time-off=VALUE or cancelled=VALUE",
                     quoted(text)
@@ -96,7 +96,7 @@ impl Meanings {
                 value.strip_suffix('*').is_some_and(|beginning| text.starts_with(beginning))
             })
         };
-        whole.or_else(begun).filter(|_| !text.is_empty()).map(|(_, meaning)| *meaning)
+        if text.is_empty() { None } else { whole.or_else(begun).map(|(_, meaning)| *meaning) }
     }
 
     pub(super) fn of_activity(&self, text: &str) -> Result<Meaning, String> {

@@ -134,7 +134,7 @@ impl Clock<'_> {
 /// The length of a break that is written as `30`, `30 min`, `0:30` or `00:30:00`. `None` if it is not clear.
 fn break_minutes(text: &str, title: &str) -> Option<f64> {
     if let Some((hours, rest)) = text.split_once(':') {
-        let minutes = rest.strip_suffix(":00").filter(|_| rest.len() == 5).unwrap_or(rest);
+        let minutes = if rest.len() == 5 { rest.strip_suffix(":00").unwrap_or(rest) } else { rest };
         let [hours, minutes] = [hours, minutes].map(|part| part.parse::<u8>().ok().map(f64::from));
         return Some(hours? * 60.0 + minutes?);
     }

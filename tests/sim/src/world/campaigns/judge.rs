@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tandem_cluster::{
     campaigns::{
-        Campaign,
+        Campaign, CampaignId,
         attempt::{Attempt, AttemptResult, Stage},
+        dialler::FAILURES_MAX,
         lead::{LeadId, RetryPlace},
+        reading::Disk as _,
         stored::Stored,
     },
-    ids::{ContactId, LegId},
+    ids::{ContactId, LegId, Ordinal},
     machine::{Applied, Machine},
 };
-use tandem_routing::{name::CallerNumber, settings::campaign::Mode, time::ClusterTime};
+use tandem_routing::{settings::campaign::Mode, time::ClusterTime};
 
-use super::Disk;
+use super::{Disk, refusals::Refusals};
 use crate::world::{
     World,
     log::{GROUP, TENANT},
@@ -39,8 +41,11 @@ pub struct Judge {
     /// What has happened, so that a test can tell that its seeds reach it.
     pub reached: BTreeSet<&'static str>,
     calls: BTreeMap<LegId, Call>,
-    /// The numbers of those who had opted out before the last entry.
-    opted_out: BTreeSet<CallerNumber>,
+    refusals: Refusals,
+    /// By the key of its row `closed`: whether a lead was closed before the last entry, and since which command.
+    closings: BTreeMap<Vec<u8>, (bool, Ordinal)>,
+    /// The campaigns whose trunk has failed so often that its wrong numbers are in doubt.
+    doubting: BTreeSet<CampaignId>,
 }
 
 fn is_same_person(one: &Attempt, other: &Attempt) -> bool {
@@ -73,6 +78,8 @@ impl Judge {
         disk: &Disk,
     ) -> Vec<String> {
         let mut wrong = Vec::new();
+        let failing = machine.campaigns().iter().filter(|row| row.failures >= FAILURES_MAX);
+        self.doubting.extend(failing.map(|row| row.id));
         for row in machine.attempts().iter() {
             if let Some(call) = row.call
                 && !self.calls.contains_key(&call.leg)
@@ -100,13 +107,8 @@ impl Judge {
             }
             self.reached.extend(row.result.map(AttemptResult::word));
         }
-        let leavers = machine
-            .attempts()
-            .iter()
-            .filter(|row| row.has_opted_out)
-            .flat_map(|row| row.lead.numbers.clone());
-        self.opted_out
-            .extend(leavers.chain(machine.queue().listed().iter().map(|row| row.caller.clone())));
+        wrong.extend(self.refusals.after_entry(machine, applied));
+        self.note_closings(machine, applied);
         for agent in machine.queue().agents().iter().filter(|agent| agent.is_kept_for_campaign()) {
             if machine.attempts().iter().all(|row| row.kept_agent() != Some(agent.id)) {
                 wrong.push(format!("paused: {} is kept for no lead", agent.name));
@@ -115,9 +117,27 @@ impl Judge {
         wrong
     }
 
-    /// K1, for a call that the entry has made.
+    fn note_closings(&mut self, machine: &Machine, applied: &Applied) {
+        for row in applied.history.iter().filter(|row| Stored::has(&row.key)) {
+            let campaign = Stored::campaign_of(GROUP, &row.key).map(CampaignId);
+            if let Some((campaign, lead)) = campaign.zip(Stored::id_of_lead(&row.key))
+                && row.key == Stored::closed(GROUP, campaign, lead)
+                && let Some((_, is_closed)) = row.value.as_deref().and_then(Stored::read)
+            {
+                self.closings
+                    .insert(row.key.clone(), (is_closed, machine.queue().counters().ordinal));
+                self.reached.insert(if is_closed { "lead-closed" } else { "lead-reopened" });
+            }
+        }
+    }
+
+    /// K1 and K3, for a call that the entry has made.
     fn judge_call(&self, machine: &Machine, row: &Attempt, disk: &Disk) -> Vec<String> {
-        let (rules, mut wrong) = (machine.campaign_rules(TENANT, &row.campaign), Vec::new());
+        let rules = machine.campaign_rules(TENANT, &row.campaign);
+        let mut wrong = Vec::from_iter(self.refusals.judge_call(row));
+        let closing = self.closings.get(&Stored::closed(GROUP, row.campaign_id, row.lead_id));
+        // A lead that is opened again begins anew.
+        let (is_closed, since) = closing.copied().unwrap_or_default();
         let mut object = |is_wrong: bool, what: &str| {
             wrong.extend(is_wrong.then(|| {
                 format!("K1: lead {} of {} is called {what}", row.lead_id.0, row.campaign)
@@ -130,7 +150,10 @@ impl Judge {
             .filter(|other| is_same_person(row, other))
             .collect();
         object(
-            earlier.iter().filter(|other| other.campaign == row.campaign).count() as u64
+            earlier
+                .iter()
+                .filter(|other| other.campaign == row.campaign && other.id.0 > since)
+                .count() as u64
                 >= rules.tries_max,
             "beyond its tries",
         );
@@ -142,10 +165,7 @@ impl Judge {
             machine.attempts().iter().any(|other| other.id != row.id && is_same_person(row, other)),
             "by two attempts at once",
         );
-        object(
-            row.lead.numbers.iter().any(|number| self.opted_out.contains(number)),
-            "after an opt-out",
-        );
+        object(is_closed, "although somebody has closed it");
         object(
             rules.needs_consent && row.lead.consent_source.is_empty()
                 || row.lead.consent_ends.is_some_and(|ends| ends <= row.began),
@@ -171,9 +191,16 @@ impl Judge {
         for record in
             disk.records(row.campaign.as_str()).iter().filter(|record| record.lead == row.lead_id)
         {
-            object(is_final(record.result), "again after it was closed");
+            let counts = record.attempt.0 > since;
+            // A closing has an id that is later than the attempt which it has found running.
             object(
-                record.result == AttemptResult::WrongNumber
+                counts && record.attempt < row.id && is_final(record.result),
+                "again after it was closed",
+            );
+            object(
+                counts
+                    && !self.doubting.contains(&row.campaign_id)
+                    && record.result == AttemptResult::WrongNumber
                     && record.person.number == *row.number(),
                 "at a wrong number",
             );
@@ -223,8 +250,24 @@ impl Judge {
 }
 
 const fn is_final(result: AttemptResult) -> bool {
-    use AttemptResult::{Barred, Erased, Late, NoConsent, OptedOut, Played, Skipped, Talked};
-    matches!(result, Talked | Late | Played | Skipped | Barred | OptedOut | NoConsent | Erased)
+    use AttemptResult::{
+        Barred, Closed, Erased, HungUp, Late, NoConsent, OptedOut, Played, Skipped, Talked,
+        Unwanted,
+    };
+    matches!(
+        result,
+        Talked
+            | Late
+            | Played
+            | Skipped
+            | Barred
+            | OptedOut
+            | NoConsent
+            | Erased
+            | Unwanted
+            | HungUp
+            | Closed
+    )
 }
 
 /// A node sends a request for the first time.
@@ -287,7 +330,19 @@ pub fn at_rest(world: &World) -> Vec<String> {
                 row.lead_id.0, row.campaign
             ));
         }
-        let waiting = waiting_leads(campaign, disk);
+        let is_open = |lead: &LeadId| {
+            disk.value(&Stored::closed(GROUP, campaign.id, *lead)) != Ok(Some(true))
+        };
+        let mut waiting = waiting_leads(campaign, disk);
+        waiting.retain(is_open);
+        let fresh = (campaign.fresh.0..campaign.leads).map(LeadId).filter(is_open).count() as u64;
+        if fresh != campaign.fresh_leads() {
+            wrong.push(format!(
+                "K1: {fresh} leads of {} are fresh, and it counts {}",
+                campaign.name,
+                campaign.fresh_leads()
+            ));
+        }
         if waiting.len() as u64 != campaign.waiting {
             wrong.push(format!(
                 "K1: {} leads of {} wait, and it counts {}",

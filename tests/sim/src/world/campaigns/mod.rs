@@ -1,6 +1,7 @@
 //! The leader's dialling, as `node/src/api/campaigns/dialling.rs` does it, and the disk that it reads.
 
 pub mod judge;
+mod refusals;
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -9,8 +10,10 @@ use tandem_cluster::{
     campaigns::{
         CampaignCommand, Switch,
         attempt::AttemptId,
-        dialler::{Dialler, ROUND, Row, Staff, Surroundings},
-        lead::Lead,
+        changes::LeadChange,
+        dialler::{Dialler, ROUND, Staff, Surroundings},
+        lead::{Lead, LeadId},
+        reading::{self, Disk as _, Found, Row, Snapshot},
         stored::{Record, Stored},
     },
     command::Command,
@@ -37,8 +40,12 @@ pub struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
 
 impl Disk {
     pub(super) fn keep(&mut self, applied: &Applied) {
-        let rows = applied.history.iter().filter(|row| Stored::has(&row.key));
-        self.0.extend(rows.filter_map(|row| Some((row.key.clone(), row.value.clone()?))));
+        for row in applied.history.iter().filter(|row| Stored::has(&row.key)) {
+            match &row.value {
+                Some(value) => self.0.insert(row.key.clone(), value.clone()),
+                None => self.0.remove(&row.key),
+            };
+        }
     }
 
     /// The attempts of a campaign that are over, the oldest first.
@@ -53,14 +60,16 @@ impl Disk {
     }
 }
 
-impl Surroundings for Disk {
+impl reading::Disk for Disk {
     type Error = Infallible;
 
     fn rows(&self, from: &[u8], to: &[u8], most: usize) -> Result<Vec<Row>, Infallible> {
         let rows = self.0.range(from.to_vec()..).take_while(|(key, _)| key.as_slice() < to);
         Ok(rows.take(most).map(|(key, value)| (key.clone(), value.clone())).collect())
     }
+}
 
+impl Surroundings for Disk {
     /// A zone's name is its shift here.
     fn shift_s(&self, _: &Calendar, zone: &str, _: UtcMillis) -> Option<i32> {
         zone.parse().ok()
@@ -105,6 +114,21 @@ impl World {
         ] {
             self.command(command.into()).expect("the machine takes it");
         }
+    }
+
+    /// The command with the changes that somebody wants of a lead, as the node prepares it.
+    #[must_use]
+    pub fn change_of_lead(
+        &self,
+        campaign: &str,
+        id: u64,
+        change: impl FnOnce(&Found) -> Option<Vec<LeadChange>>,
+    ) -> Option<Command> {
+        let (snapshot, disk) =
+            (Snapshot::of(&self.log.machine, TENANT, &name(campaign)), &self.dialling.disk);
+        let Ok(lead) = disk.lead(GROUP, snapshot.campaign.id, LeadId(id));
+        let Ok(found) = snapshot.find(disk, vec![(LeadId(id), lead?)]);
+        Some(CampaignCommand::ChangeLeads(snapshot.command(change(&found[0])?, Vec::new())).into())
     }
 
     /// Steps the dialler, if its round has come.
@@ -153,11 +177,12 @@ impl Dialling {
             Dialler::queues(machine).into_iter().map(|queue| (queue, agents.clone())).collect();
         let mut survey = self.dialler.survey(machine, &staff, now, &self.disk)?;
         let Ok(()) = survey.read(&self.disk);
-        for (tenant, pick) in survey.picks() {
-            for (place, number) in pick.lead.iter().flat_map(|lead| lead.numbers.iter().enumerate())
-            {
-                if registers.screen(machine, tenant, number) != Screening::Free {
-                    pick.registered.add(place);
+        for (tenant, _, picks) in survey.picks() {
+            for pick in picks {
+                for (place, number) in pick.lead.iter().flat_map(|lead| &lead.numbers).enumerate() {
+                    if registers.screen(machine, tenant, number) != Screening::Free {
+                        pick.registered.add(place);
+                    }
                 }
             }
         }

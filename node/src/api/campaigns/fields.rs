@@ -1,0 +1,167 @@
+//! Reads the leads of a request: their numbers, and their time zones.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+use tandem_cluster::{campaigns::lead::Lead, limits::LEAD_NUMBERS_MAX};
+use tandem_numbers::{NumberError, Plan, Reader};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{name::CallerNumber, time::UtcMillis};
+
+use super::places::{self, Placing};
+use crate::{
+    api::typed::drop_cards,
+    leads::{LeftOut, Report, zone_named},
+};
+
+/// A lead, with its place in the request from 1.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Numbered {
+    pub(super) place: u64,
+    pub(super) lead: Lead,
+    pub(super) has_opted_out: bool,
+    /// The words by which they have refused their consent, or have none.
+    pub(super) refusal: String,
+    pub(super) shares_reference: bool,
+    /// It says that they have no consent, and does not merely lack one.
+    pub(super) has_consent_ended: bool,
+    /// Why it may not be called, as far as that is known. It may still say something about an earlier lead.
+    pub(super) forbidden: Option<(LeftOut, String)>,
+}
+
+/// Gives each foreign lead without a time zone that of their numbers, or leaves them out.
+pub(super) fn with_zones(
+    mut leads: Vec<Numbered>,
+    home: &Plan,
+    report: &mut Report,
+) -> Vec<Numbered> {
+    let now = Timestamp::now();
+    // One remark for each zone leaves room for those about leads that are left out.
+    let mut told = BTreeSet::new();
+    leads.retain_mut(|Numbered { place, lead, forbidden, .. }| {
+        if lead.zone.is_some() || forbidden.is_some() {
+            return true;
+        }
+        let fault = match places::place(&lead.numbers, home, now) {
+            Placing::AtHome => return true,
+            Placing::In(zone) => {
+                lead.zone = Some(zone.to_owned());
+                let Err(fault) = lead.check() else {
+                    if told.insert(zone) {
+                        let text = format!("gets the time zone {zone} by its number, as do further leads from there");
+                        report.remark(*place, text);
+                    }
+                    return true;
+                };
+                fault
+            }
+            Placing::Unclear => "is abroad, and its numbers do not tell the time there; give it a time zone, in the column \"zone\" of a file".to_owned(),
+        };
+        report.leave_out(*place, LeftOut::Unreadable, fault);
+        false
+    });
+    leads
+}
+
+pub(super) fn read_all(
+    asked: Vec<api::Lead>,
+    reader: &Reader,
+    refuses_cards: bool,
+) -> (Vec<Numbered>, Report) {
+    let (mut leads, mut report, mut zones) = (Vec::new(), Report::default(), BTreeMap::new());
+    let mut seen = BTreeSet::new();
+    let references = asked.iter().map(|lead| &lead.reference);
+    let shared: BTreeSet<String> =
+        references.filter(|reference| !seen.insert(*reference)).cloned().collect();
+    for (place, mut asked) in (1..).zip(asked) {
+        if refuses_cards {
+            for cell in drop_cards(&mut asked) {
+                let why = "holds the number of a payment card and is not stored";
+                report.remark(place, format!("loses {cell}, which {why}"));
+            }
+        }
+        let zone = (!asked.time_zone.is_empty()).then(|| {
+            zones
+                .entry(asked.time_zone.clone())
+                .or_insert_with(|| zone_named(&asked.time_zone).map(|(name, _)| name))
+                .clone()
+        });
+        let has_opted_out = asked.has_opted_out;
+        let shares_reference = asked.shares_reference || shared.contains(&asked.reference);
+        let refusal = std::mem::take(&mut asked.refusal);
+        // A system may blank the number of somebody who refuses. Their earlier lead is then found by its reference.
+        let refuses = (has_opted_out || !refusal.is_empty()) && !asked.reference.is_empty();
+        let without_number = refuses.then(|| Lead {
+            name: asked.name.clone(),
+            reference: asked.reference.clone(),
+            consent_ends: Some(UtcMillis(0)),
+            ..Lead::default()
+        });
+        let lead = zone.transpose().and_then(|zone| read(asked, zone, reader));
+        match lead.or_else(|why| without_number.map(|lead| (lead, None)).ok_or(why)) {
+            Ok((lead, fault)) => {
+                if let Some(fault) = fault {
+                    report.remark(place, format!("is added without a number that {fault}"));
+                }
+                leads.push(Numbered {
+                    place,
+                    lead,
+                    has_opted_out,
+                    refusal,
+                    shares_reference,
+                    ..Numbered::default()
+                });
+            }
+            Err(text) => report.leave_out(place, LeftOut::Unreadable, text),
+        }
+    }
+    (leads, report)
+}
+
+/// A lead, and what is wrong with a number that it has lost.
+fn read(
+    asked: api::Lead,
+    zone: Option<String>,
+    reader: &Reader,
+) -> Result<(Lead, Option<String>), String> {
+    let (mut numbers, mut fault) = (Vec::new(), None);
+    for text in &asked.numbers {
+        match reader.read_whole(text) {
+            Ok(reading) if reading.extension.is_empty() => {
+                let number = CallerNumber::new(reading.number.expose());
+                if !numbers.contains(&number) {
+                    numbers.push(number);
+                }
+            }
+            Ok(_) => fault = Some("has an extension, which a campaign cannot dial".to_owned()),
+            Err(NumberError::NoCountry) => {
+                fault = Some("does not say its country; give --dial-region".to_owned())
+            }
+            Err(error) => fault = Some(error.to_string()),
+        }
+        if numbers.len() > LEAD_NUMBERS_MAX {
+            break;
+        }
+    }
+    if numbers.is_empty()
+        && let Some(fault) = fault
+    {
+        return Err(format!("has a number that {fault}"));
+    }
+    let lead = Lead {
+        numbers,
+        name: asked.name,
+        reference: asked.reference,
+        zone,
+        consent_source: asked.consent_source.trim().to_owned(),
+        consent_ends: (asked.consent_ends_utc_ms > 0)
+            .then_some(UtcMillis(asked.consent_ends_utc_ms)),
+        attributes: asked
+            .attributes
+            .into_iter()
+            .map(|attribute| (attribute.title, attribute.value))
+            .collect(),
+    };
+    lead.check()?;
+    Ok((lead, fault))
+}

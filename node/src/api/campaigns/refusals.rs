@@ -1,0 +1,215 @@
+//! The refusals that an import brings, and those that it meets (invariant K3).
+//!
+//! A person whom a campaign has enters the list `opted-out`. Any other who is marked as not to be called is noted on the disk,
+//! because an export can have more of them than the lists take. They enter the list when an import brings them again.
+
+use std::collections::BTreeSet;
+
+use tandem_cluster::{
+    campaigns::{CampaignCommand, reading::Disk, stored::Stored},
+    ids::TenantId,
+};
+use tandem_proto::api::v1 as api;
+use tandem_routing::{
+    limits::LIST_CHANGES_MAX,
+    name::{CallerNumber, Name},
+};
+use tonic::Status;
+
+use super::{
+    fields::Numbered,
+    leads::{Intake, Run},
+    sorting::{Earlier, Matching},
+};
+use crate::{
+    api::{Api, read::View},
+    cluster::storage::{GROUP, Store, leads::OnDisk},
+    leads::{LeftOut, Report, as_its_consent},
+};
+
+impl Api {
+    /// Those of these numbers whose refusal is noted on the disk.
+    async fn refusals_among(
+        &self,
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+    ) -> Result<BTreeSet<CallerNumber>, Status> {
+        let read = move |store: &Store| {
+            let (disk, mut found) = (OnDisk(store), BTreeSet::new());
+            for number in disk.having(numbers, |number| Stored::refusal(GROUP, tenant, number))? {
+                if disk.has_refusal(GROUP, tenant, &number)? {
+                    found.insert(number);
+                }
+            }
+            Ok(found)
+        };
+        // A refusal that this node still lacks holds too, because the leader looks for it before each call.
+        Ok(self.read_history(read).await?.0)
+    }
+
+    /// Opts out those of these numbers whose refusal is noted on the disk, and returns them.
+    pub(in crate::api) async fn move_refusals_to_list(
+        &self,
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+    ) -> Result<BTreeSet<CallerNumber>, Status> {
+        let found = self.refusals_among(tenant, numbers).await?;
+        self.propose_in_parts(&found, |numbers| CampaignCommand::OptOut {
+            tenant,
+            contact: None,
+            numbers,
+        })
+        .await?;
+        self.propose_in_parts(&found, |numbers| CampaignCommand::NoteRefusals {
+            tenant,
+            numbers,
+            holds: false,
+        })
+        .await?;
+        Ok(found)
+    }
+
+    async fn propose_in_parts(
+        &self,
+        numbers: &BTreeSet<CallerNumber>,
+        command: impl Fn(Vec<CallerNumber>) -> CampaignCommand,
+    ) -> Result<(), Status> {
+        for part in Vec::from_iter(numbers.iter().cloned()).chunks(LIST_CHANGES_MAX) {
+            self.propose(command(part.to_vec()).into(), String::new()).await?;
+        }
+        Ok(())
+    }
+}
+
+/// A marked row, and what the tenant's campaigns have of its person.
+struct Marked {
+    row: Numbered,
+    /// All numbers of their earlier leads.
+    numbers: BTreeSet<CallerNumber>,
+    /// One of those leads is in a campaign that the importer may see.
+    is_in_sight: bool,
+}
+
+impl Intake<'_> {
+    /// Notes the refusals of the `marked` rows, and forbids the other leads whose person has refused here or in an earlier file.
+    pub(super) async fn forbid_those_who_refuse(
+        &self,
+        marked: Vec<Numbered>,
+        leads: &mut [Numbered],
+        report: &mut Report,
+    ) -> Result<(), Status> {
+        let here: BTreeSet<CallerNumber> =
+            marked.iter().flat_map(|row| row.lead.numbers.clone()).collect();
+        if !marked.is_empty() {
+            self.note_refusals(marked, report).await?;
+        }
+        let numbers = leads.iter().flat_map(|row| &row.lead.numbers);
+        let others = numbers.filter(|number| !here.contains(number)).cloned().collect();
+        let before = match self.run {
+            Run::Real => self.api.move_refusals_to_list(self.tenant, others).await?,
+            Run::Plan => self.api.refusals_among(self.tenant, others).await?,
+        };
+        for Numbered { lead, forbidden, .. } in leads {
+            let is_among =
+                |numbers: &BTreeSet<_>| lead.numbers.iter().any(|number| numbers.contains(number));
+            let text = if is_among(&here) {
+                "has the number of a lead who is marked as not to be called"
+            } else if is_among(&before) {
+                "was marked as not to be called by an earlier import, and is now in the list opted-out"
+            } else {
+                continue;
+            };
+            *forbidden = Some((LeftOut::OptedOut, text.to_owned()));
+        }
+        Ok(())
+    }
+
+    async fn note_refusals(
+        &self,
+        marked: Vec<Numbered>,
+        report: &mut Report,
+    ) -> Result<(), Status> {
+        let (tenant, mut known, mut unknown) = (self.tenant, BTreeSet::new(), BTreeSet::new());
+        let (marked, can_note) = self.find_marked(marked).await?;
+        for Marked { row, numbers, is_in_sight } in marked {
+            let (why, mut text) = match row.refusal.as_str() {
+                "" => (LeftOut::OptedOut, "is marked as not to be called".to_owned()),
+                refusal => (LeftOut::NoConsent, as_its_consent(refusal)),
+            };
+            if is_in_sight || row.lead.numbers.iter().any(|number| self.planned.contains(number)) {
+                text += ", so their earlier lead opts out";
+                report.count_opted_out();
+            }
+            report.leave_out(row.place, why, text);
+            if !numbers.is_empty() {
+                known.extend(numbers.into_iter().chain(row.lead.numbers));
+            } else if why == LeftOut::OptedOut && can_note {
+                // Many systems say "no" of a consent that nobody has asked for yet, so that is no lasting refusal.
+                unknown.extend(row.lead.numbers);
+            }
+        }
+        if self.run == Run::Plan {
+            return Ok(());
+        }
+        self.api
+            .propose_in_parts(&known, |numbers| CampaignCommand::OptOut {
+                tenant,
+                contact: None,
+                numbers,
+            })
+            .await?;
+        let noted = self.api.refusals_among(tenant, unknown.iter().cloned().collect()).await?;
+        unknown.retain(|number| !noted.contains(number));
+        let look = |view: View<'_>| {
+            Ok(unknown
+                .iter()
+                .filter(|number| !view.machine.has_opted_out(tenant, number))
+                .cloned()
+                .collect())
+        };
+        let (_, new) = self.api.look(self.tenant_name, 0, look).await?;
+        self.api
+            .propose_in_parts(&new, |numbers| CampaignCommand::NoteRefusals {
+                tenant,
+                numbers,
+                holds: true,
+            })
+            .await
+    }
+
+    /// Another campaign's references may come from another system.
+    fn matching_in(&self, campaign: &Name) -> Matching {
+        if *campaign == self.campaign { self.matching } else { Matching::Confirmed }
+    }
+
+    /// Also says whether the cluster can note refusals on the disk yet.
+    async fn find_marked(&self, rows: Vec<Numbered>) -> Result<(Vec<Marked>, bool), Status> {
+        let look = |view: View<'_>| {
+            let own = view.machine.campaigns().iter().filter(|row| row.tenant == self.tenant);
+            let campaigns = Vec::from_iter(own.map(|row| {
+                (row.id, self.matching_in(&row.name), view.campaign(&row.name).is_ok())
+            }));
+            Ok((campaigns, view.machine.has_campaign_guards()))
+        };
+        let (_, (campaigns, can_note)) =
+            self.api.look(self.tenant_name, api::Consistency::Linearizable.into(), look).await?;
+        let read = move |store: &Store| {
+            let mut found = vec![(BTreeSet::new(), false); rows.len()];
+            for (campaign, matching, is_visible) in campaigns {
+                let earlier = Earlier::read(&OnDisk(store), campaign, &rows)?;
+                for (row, (numbers, is_in_sight)) in rows.iter().zip(&mut found) {
+                    for number in earlier.numbers_of(row, matching) {
+                        numbers.insert(number.clone());
+                        *is_in_sight |= is_visible;
+                    }
+                }
+            }
+            let marked = |(row, (numbers, is_in_sight))| Marked { row, numbers, is_in_sight };
+            Ok(rows.into_iter().zip(found).map(marked).collect())
+        };
+        match self.api.read_history(read).await? {
+            (marked, false) => Ok((marked, can_note)),
+            (_, true) => Err(super::changes::is_fetching()),
+        }
+    }
+}

@@ -1,0 +1,384 @@
+//! Decides for each lead of an import whether it is new, a double, or news about an earlier lead.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tandem_cluster::campaigns::{
+    CampaignId,
+    attempt::AttemptResult,
+    changes::{Change, LeadChange},
+    lead::{Lead, LeadId},
+    reading::{Disk, Found, Snapshot},
+    stored::Stored,
+};
+use tandem_raft_store::StoreError;
+use tandem_routing::name::CallerNumber;
+
+use super::{changes::Work, fields::Numbered};
+use crate::{
+    cluster::storage::{GROUP, leads::OnDisk},
+    leads::LeftOut,
+};
+
+/// When a row with the reference of an earlier lead is about that lead.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Matching {
+    /// Two files may both number their rows from 1, so the name or a number must agree too.
+    Confirmed,
+    ByReference,
+}
+
+impl Matching {
+    pub(super) const fn asked(by_reference: bool) -> Self {
+        if by_reference { Self::ByReference } else { Self::Confirmed }
+    }
+
+    fn is_same_person(self, row: &Numbered, earlier: &Lead) -> bool {
+        let new = &row.lead;
+        let is_confirmed = new.numbers.iter().any(|number| earlier.numbers.contains(number))
+            || !new.name.is_empty() && new.name.to_lowercase() == earlier.name.to_lowercase();
+        !new.reference.is_empty()
+            && new.reference == earlier.reference
+            && (is_confirmed || self == Self::ByReference && !row.shares_reference)
+    }
+}
+
+/// The earlier leads of one campaign that share a number or the reference with some rows.
+#[derive(Debug, Default)]
+pub(super) struct Earlier {
+    leads: BTreeMap<LeadId, Lead>,
+    by_number: BTreeMap<CallerNumber, LeadId>,
+    by_reference: BTreeMap<String, LeadId>,
+}
+
+impl Earlier {
+    pub(super) fn read(
+        disk: &OnDisk<'_>,
+        campaign: CampaignId,
+        rows: &[Numbered],
+    ) -> Result<Self, StoreError> {
+        let mut earlier = Self::default();
+        let numbers = rows.iter().flat_map(|row| &row.lead.numbers);
+        for number in disk.having(numbers, |number| Stored::holder(GROUP, campaign, number))? {
+            if let Some((id, lead)) = disk.lead_with_number(GROUP, campaign, number)? {
+                earlier.by_number.insert(number.clone(), id);
+                earlier.leads.insert(id, lead);
+            }
+        }
+        let references = rows.iter().map(|row| &row.lead.reference).filter(|text| !text.is_empty());
+        for reference in disk.having(references, |text| Stored::reference(GROUP, campaign, text))? {
+            if let Some((id, lead)) = disk.lead_with_reference(GROUP, campaign, reference)? {
+                earlier.by_reference.insert(reference.clone(), id);
+                earlier.leads.insert(id, lead);
+            }
+        }
+        Ok(earlier)
+    }
+
+    fn holders(&self, row: &Numbered) -> impl Iterator<Item = LeadId> {
+        row.lead.numbers.iter().filter_map(|number| self.by_number.get(number).copied())
+    }
+
+    /// The lead that a row is about by its reference.
+    fn same(&self, row: &Numbered, matching: Matching) -> Option<LeadId> {
+        let mut candidates =
+            self.holders(row).chain(self.by_reference.get(&row.lead.reference).copied());
+        candidates.find(|id| matching.is_same_person(row, &self.leads[id]))
+    }
+
+    /// The numbers of all leads that a row may be about.
+    pub(super) fn numbers_of(
+        &self,
+        row: &Numbered,
+        matching: Matching,
+    ) -> impl Iterator<Item = &CallerNumber> {
+        self.holders(row).chain(self.same(row, matching)).flat_map(|id| &self.leads[&id].numbers)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    Added,
+    Corrected,
+    LeftOut(LeftOut),
+    /// It is left out, and an earlier lead is closed for the same reason.
+    Closes(LeftOut),
+}
+
+/// What becomes of one row.
+#[derive(Debug)]
+pub(super) struct Fate {
+    pub(super) outcome: Outcome,
+    /// It goes on from "line 7". It may be empty unless the row is left out.
+    pub(super) text: String,
+    pub(super) work: Work,
+}
+
+impl Fate {
+    fn left_out(why: LeftOut, text: &str) -> Self {
+        Self { outcome: Outcome::LeftOut(why), text: text.to_owned(), work: Work::default() }
+    }
+
+    fn double() -> Self {
+        Self::left_out(LeftOut::Double, "has a number of an earlier lead")
+    }
+}
+
+/// What a row means, before it is known where its earlier lead stands. Finding that out costs more.
+#[derive(Debug)]
+enum Meaning {
+    Known(Fate),
+    Closes(LeadId, LeftOut, String),
+    Corrects(LeadId, Box<Lead>),
+}
+
+/// Decides about the rows of one request, in their order.
+pub(super) struct Sorting<'a> {
+    snapshot: &'a Snapshot,
+    disk: &'a OnDisk<'a>,
+    matching: Matching,
+    /// The numbers that the earlier requests of a plan would have added.
+    planned: &'a BTreeSet<CallerNumber>,
+}
+
+impl<'a> Sorting<'a> {
+    pub(super) const fn new(
+        snapshot: &'a Snapshot,
+        disk: &'a OnDisk<'a>,
+        matching: Matching,
+        planned: &'a BTreeSet<CallerNumber>,
+    ) -> Self {
+        Self { snapshot, disk, matching, planned }
+    }
+
+    pub(super) fn sort(&self, rows: &[Numbered]) -> Result<Vec<Fate>, StoreError> {
+        let earlier = Earlier::read(self.disk, self.snapshot.campaign.id, rows)?;
+        let mut seen =
+            Seen { earlier: &earlier, numbers: BTreeSet::new(), changed: BTreeSet::new() };
+        let meanings: Vec<Meaning> =
+            rows.iter().map(|row| self.meaning_of(row, &mut seen)).collect();
+        let needed = meanings.iter().filter_map(|meaning| match meaning {
+            Meaning::Closes(id, ..) | Meaning::Corrects(id, _) => {
+                Some((*id, earlier.leads[id].clone()))
+            }
+            Meaning::Known(_) => None,
+        });
+        let found = self.snapshot.find(self.disk, needed.collect())?;
+        let found: BTreeMap<LeadId, Found> =
+            found.into_iter().map(|found| (found.id, found)).collect();
+        let fate = |meaning| match meaning {
+            Meaning::Known(fate) => fate,
+            Meaning::Closes(id, why, text) => closing(&found[&id], why, text),
+            Meaning::Corrects(id, to) => correction(&found[&id], *to),
+        };
+        Ok(meanings.into_iter().map(fate).collect())
+    }
+
+    fn meaning_of<'r>(&self, row: &'r Numbered, seen: &mut Seen<'r>) -> Meaning {
+        let earlier = seen.earlier;
+        let same = earlier.same(row, self.matching);
+        let holder = earlier.holders(row).next();
+
+        match (&row.forbidden, same.or(holder)) {
+            (None, _) => {}
+            // A file without the column says nothing against the consent that an earlier one has brought.
+            (Some((LeftOut::NoConsent, _)), Some(_)) if !row.has_consent_ended => {}
+            (Some((LeftOut::Barred, _)), _) if same.is_some() => {}
+            (Some((why @ (LeftOut::NoConsent | LeftOut::OptedOut), text)), Some(id)) => {
+                return if !self.snapshot.can_change {
+                    let text = format!(
+                        "{text}; import it again after the upgrade, which closes its earlier lead"
+                    );
+                    Meaning::Known(Fate::left_out(*why, &text))
+                } else if seen.changed.insert(id) {
+                    Meaning::Closes(id, *why, text.clone())
+                } else {
+                    Meaning::Known(Fate::left_out(*why, text))
+                };
+            }
+            (Some((why, text)), _) => return Meaning::Known(Fate::left_out(*why, text)),
+        }
+        let same = if self.snapshot.can_change && !row.shares_reference { same } else { None };
+        let is_taken = |number: &CallerNumber| {
+            earlier.by_number.get(number).is_some_and(|id| Some(*id) != same)
+                || seen.numbers.contains(number)
+                || self.planned.contains(number)
+        };
+        if let Some(id) = same
+            && let Some(other) = earlier.holders(row).find(|holder| *holder != id)
+        {
+            let (own, other) = (id.0 + 1, other.0 + 1);
+            let text = format!(
+                "cannot correct lead {own}, because lead {other} has its new number; give that lead another one first"
+            );
+            return Meaning::Known(Fate::left_out(LeftOut::Double, &text));
+        }
+        if row.lead.numbers.iter().any(is_taken) || same.is_some_and(|id| !seen.changed.insert(id))
+        {
+            return Meaning::Known(Fate::double());
+        }
+        seen.numbers.extend(&row.lead.numbers);
+        match same {
+            Some(id) => news_about(id, &row.lead, earlier),
+            None => Meaning::Known(addition(row, earlier)),
+        }
+    }
+}
+
+/// What the rows so far have claimed.
+struct Seen<'a> {
+    earlier: &'a Earlier,
+    numbers: BTreeSet<&'a CallerNumber>,
+    /// One command may change a lead only once.
+    changed: BTreeSet<LeadId>,
+}
+
+fn addition(row: &Numbered, earlier: &Earlier) -> Fate {
+    if let Some((why, text)) = &row.forbidden {
+        return Fate::left_out(*why, text);
+    }
+    let text = match earlier.by_reference.get(&row.lead.reference) {
+        Some(id) if !row.shares_reference => format!(
+            "is added beside lead {}, which has its reference with another name and number; to correct that lead instead, give --by-reference",
+            id.0 + 1
+        ),
+        Some(_) | None => String::new(),
+    };
+    Fate {
+        outcome: Outcome::Added,
+        text,
+        work: Work { changes: Vec::new(), added: Some(row.lead.clone()) },
+    }
+}
+
+fn news_about(id: LeadId, new: &Lead, earlier: &Earlier) -> Meaning {
+    let old = &earlier.leads[&id];
+    let to = corrected(old, new);
+    if let Err(fault) = to.check() {
+        return Meaning::Known(Fate::left_out(
+            LeftOut::Unreadable,
+            &format!("with its earlier lead {fault}"),
+        ));
+    }
+    if to.numbers != old.numbers
+        || to.consent_source != old.consent_source
+        || to.consent_ends != old.consent_ends
+    {
+        return Meaning::Corrects(id, Box::new(to));
+    }
+    let is_same = to == *old;
+    let work = Work::of([LeadChange { id, lead: old.clone(), change: Change::Describe(to) }]);
+    Meaning::Known(match is_same {
+        false => Fate { outcome: Outcome::Corrected, text: String::new(), work },
+        true if earlier.by_reference.contains_key(&old.reference) => Fate::double(),
+        // Release 0.4.0 has stored it, so it is found by its reference only once it is stored again.
+        true => Fate { work, ..Fate::double() },
+    })
+}
+
+/// What a newer row leaves empty stays, because a narrower export must not take a consent's end or a zone away.
+fn corrected(old: &Lead, new: &Lead) -> Lead {
+    let newer = |new: &String, old: &String| if new.is_empty() { old } else { new }.clone();
+    let mut attributes = old.attributes.clone();
+    for (title, value) in &new.attributes {
+        match attributes.iter_mut().find(|(known, _)| known == title) {
+            Some((_, known)) => known.clone_from(value),
+            None => attributes.push((title.clone(), value.clone())),
+        }
+    }
+    Lead {
+        numbers: new.numbers.clone(),
+        name: newer(&new.name, &old.name),
+        reference: new.reference.clone(),
+        zone: new.zone.clone().or_else(|| old.zone.clone()),
+        consent_source: newer(&new.consent_source, &old.consent_source),
+        consent_ends: new.consent_ends.or(old.consent_ends),
+        attributes,
+    }
+}
+
+fn closing(found: &Found, why: LeftOut, text: String) -> Fate {
+    let result =
+        if why == LeftOut::OptedOut { AttemptResult::OptedOut } else { AttemptResult::NoConsent };
+    let Some(close) = found.close(result) else { return Fate::left_out(why, &text) };
+    // Without its source, a consent that a later row brings is news again.
+    let to = Lead { consent_source: String::new(), ..found.lead.clone() };
+    let describe =
+        LeadChange { id: found.id, lead: found.lead.clone(), change: Change::Describe(to) };
+    let text = format!("{text}, so lead {} is closed", found.id.0 + 1);
+    Fate { outcome: Outcome::Closes(why), text, work: Work::of([describe, close]) }
+}
+
+fn correction(found: &Found, to: Lead) -> Fate {
+    let lead = found.id.0 + 1;
+    let has_new_consent =
+        to.consent_source != found.lead.consent_source || to.consent_ends > found.lead.consent_ends;
+    let (mut changes, mut text) = if to.numbers == found.lead.numbers {
+        let change = Change::Describe(to);
+        (vec![LeadChange { id: found.id, lead: found.lead.clone(), change }], String::new())
+    } else if let Some(changes) = found.renumber(to) {
+        (changes, format!("gives lead {lead} other numbers"))
+    } else {
+        let text = format!(
+            "has other numbers for lead {lead}, who is in a call; import it again afterwards"
+        );
+        return Fate::left_out(LeftOut::Double, &text);
+    };
+    if has_new_consent
+        && found.last_result() == Some(AttemptResult::NoConsent)
+        && let Some(reopen) = found.reopen()
+    {
+        changes.push(reopen);
+        text = format!("opens lead {lead} again, who had no consent");
+    }
+    Fate { outcome: Outcome::Corrected, text, work: Work::of(changes) }
+}
+
+#[cfg(test)]
+mod tests {
+    use tandem_routing::time::UtcMillis;
+
+    use super::*;
+
+    fn lead(reference: &str, name: &str, number: &str) -> Lead {
+        Lead {
+            reference: reference.to_owned(),
+            name: name.to_owned(),
+            numbers: vec![CallerNumber::new(number)],
+            ..Lead::default()
+        }
+    }
+
+    // Goal: a reference alone lets no row take the place of another person, unless the user has said so.
+    #[test]
+    fn a_reference_needs_a_second_sign() {
+        let earlier = lead("1", "Ann Doe", "+441632960001");
+        for (new, is_confirmed, is_by_reference) in [
+            (lead("1", "ANN DOE", "+441632960002"), true, true),
+            (lead("1", "Ann Roe", "+441632960001"), true, true),
+            (lead("1", "Bob Roe", "+441632960002"), false, true),
+            (lead("1", "", "+441632960002"), false, true),
+            (lead("2", "Ann Doe", "+441632960001"), false, false),
+        ] {
+            let row = Numbered { lead: new, ..Numbered::default() };
+            let verdicts = [Matching::Confirmed, Matching::ByReference]
+                .map(|by| by.is_same_person(&row, &earlier));
+            assert_eq!(verdicts, [is_confirmed, is_by_reference], "{}", row.lead.name);
+        }
+    }
+
+    // Goal: an export with fewer columns takes nothing away.
+    #[test]
+    fn what_a_row_leaves_empty_stays() {
+        let pair = |title: &str, value: &str| (title.to_owned(), value.to_owned());
+        let old = Lead {
+            zone: Some("Europe/London".to_owned()),
+            consent_source: "letter".to_owned(),
+            consent_ends: Some(UtcMillis(9)),
+            attributes: vec![pair("Plan", "Gold"), pair("Owes", "20")],
+            ..lead("1", "Ann Doe", "+441632960001")
+        };
+        let new = Lead { attributes: vec![pair("Owes", "5")], ..lead("1", "", "+441632960002") };
+        let attributes = vec![pair("Plan", "Gold"), pair("Owes", "5")];
+        assert_eq!(corrected(&old, &new), Lead { numbers: new.numbers.clone(), attributes, ..old });
+    }
+}
