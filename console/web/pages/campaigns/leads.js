@@ -1,7 +1,7 @@
 // The dialog in which a manager finds a campaign's leads, and closes or reopens them.
 
 import { useState } from "preact/hooks";
-import { change, pages } from "../../lib/api.js";
+import { call, pages } from "../../lib/api.js";
 import { action, close, field, form, input, optionsOf, select } from "../../lib/controls.js";
 import { count } from "../../lib/format.js";
 import { useReading } from "../../lib/reading.js";
@@ -53,9 +53,7 @@ function actionFor(campaign, { id, state, lead }) {
   const choice = { leads: [id], numbers: [], references: [], name: "", states: [], results: [] };
   const run = async () => {
     const request = { campaign, choice, tenant: tenant() };
-    const { changed } = await (isOver
-      ? change("Campaigns.ReopenLeads", request)
-      : change("Campaigns.CloseLeads", request));
+    const { changed } = await call(isOver ? "Campaigns.ReopenLeads" : "Campaigns.CloseLeads", request);
     return changed === 0 ? t.campaigns.leadUnchanged : undefined;
   };
   return action(label, run, "small", { "aria-label": `${label}: ${lead?.name || lead?.numbers[0]}` });
