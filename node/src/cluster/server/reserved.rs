@@ -61,8 +61,8 @@ mod tests {
 
     // Goal: a new disk's id survives a restart, so an interrupted join can be repeated. Another node does not inherit
     // the id, and a member's directory gives none.
-    #[test]
-    fn a_new_disk_keeps_its_number() {
+    #[tokio::test]
+    async fn a_new_disk_keeps_its_number() {
         let dir = tempfile::tempdir().unwrap();
         let text = format!(
             "id = 7\nname = \"lon-1\"\nsite = \"lon\"\nregion = \"eu\"\ndata_dir = {:?}",
@@ -82,7 +82,9 @@ mod tests {
         let cluster = store::ClusterId(5);
         let start = Start::Create(identity(&node, cluster, other.0));
         let options = Options::new(&node.data_dir, start, |fatal| panic!("{fatal}"));
-        drop(Store::open::<Replica>(&options, store::NoObserver).unwrap());
+        let opened = Store::open::<Replica>(&options, store::NoObserver).unwrap();
+        opened.handle.close().await.unwrap();
+        drop(opened);
         assert_eq!(number(&node), DiskId::NONE);
     }
 }
