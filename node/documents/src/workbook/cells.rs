@@ -1,11 +1,11 @@
 //! Writes the cells of a sheet as text that every import reads without doubt: dates as ISO 8601, and times with seconds.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use calamine::{Data, ExcelDateTime};
 use jiff::SignedDuration;
 
-use super::damaged;
+use super::{damaged, merged::Merged};
 
 /// A row and a column, both from 0.
 pub(super) type Place = (u32, u32);
@@ -22,6 +22,9 @@ pub(super) struct Csv {
     width: u32,
     bytes_max: usize,
     keeps_line_breaks: bool,
+    pub(super) merged: Merged,
+    /// The last row and the text of the merged cells that reach this row, by their column.
+    from_above: BTreeMap<u32, (u32, String)>,
 }
 
 impl Csv {
@@ -29,7 +32,8 @@ impl Csv {
         // Of separators that divide equally many lines, the reader of tables takes this one.
         let writer =
             csv::WriterBuilder::new().delimiter(b';').flexible(true).from_writer(Vec::new());
-        Self { writer, row: 0, width: 0, bytes_max, keeps_line_breaks }
+        let (merged, from_above) = Default::default();
+        Self { writer, row: 0, width: 0, bytes_max, keeps_line_breaks, merged, from_above }
     }
 
     pub(super) fn put(
@@ -50,15 +54,30 @@ impl Csv {
         while self.row < place.0 {
             self.end_row()?;
         }
-        while self.width < place.1 {
-            self.write("")?;
+        if self.width == 0 {
+            self.from_above.retain(|_, (last_row, _)| *last_row >= place.0);
         }
-        let text = text_of(value);
-        match text.contains(['\r', '\n', '\0']) {
-            false => self.write(&text),
-            true if self.keeps_line_breaks => self.write(&text.replace(['\r', '\0'], "")),
-            true => self.write(&crate::lines::on_one_line(text.replace(['\r', '\0'], "").trim())),
+        self.fill_to(place.1)?;
+        let mut text = text_of(value);
+        if text.contains(['\r', '\n', '\0']) {
+            text = text.replace(['\r', '\0'], "").into();
+            if !self.keeps_line_breaks {
+                text = crate::lines::on_one_line(text.trim()).into();
+            }
         }
+        if let Some(&last_row) = self.merged.get(&place) {
+            self.from_above.insert(place.1, (last_row, text.to_string()));
+        }
+        self.write(&text)
+    }
+
+    /// A merged cell speaks of each of its rows: a refusal beside two numbers holds for both.
+    fn fill_to(&mut self, width: u32) -> Result<(), String> {
+        while self.width < width {
+            let text = self.from_above.get(&self.width).map(|(_, text)| text.clone());
+            self.write(&text.unwrap_or_default())?;
+        }
+        Ok(())
     }
 
     fn write(&mut self, text: &str) -> Result<(), String> {
@@ -73,6 +92,12 @@ impl Csv {
     }
 
     fn end_row(&mut self) -> Result<(), String> {
+        // A row with no cell of its own would only repeat the row above.
+        if self.width > 0
+            && let Some((&column, _)) = self.from_above.last_key_value()
+        {
+            self.fill_to(column.saturating_add(1))?;
+        }
         // Without a separator in the line, a comma within its only cell would be taken for one.
         while self.width < 2 {
             self.write("")?;

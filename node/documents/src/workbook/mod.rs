@@ -1,6 +1,7 @@
 //! Writes a sheet of an `.xlsx` or `.ods` workbook as CSV.
 
 mod cells;
+mod merged;
 mod size;
 #[cfg(test)]
 mod tests;
@@ -26,7 +27,7 @@ pub(crate) fn as_csv(bytes: &[u8], saved: &SavedAs, bytes_max: usize) -> Result<
             let book = Xlsx::new(Cursor::new(bytes)).map_err(damaged)?;
             read_xlsx(book, results_in(bytes)?, wanted, &mut csv)?
         }
-        Format::Ods => read_ods(Ods::new(Cursor::new(bytes)).map_err(damaged)?, wanted, &mut csv)?,
+        Format::Ods => read_ods(bytes, wanted, &mut csv)?,
     }
     csv.finish()
 }
@@ -81,6 +82,7 @@ fn read_xlsx(
         }
         Ok(false)
     })?;
+    csv.merged = merged::in_xlsx(&book.merge_cells_by_sheet_name(&name).map_err(damaged)?);
     let mut cells = book.worksheet_cells_reader(&name).map_err(damaged)?;
     while let Some(cell) = cells.next_cell_with_formula_metadata().map_err(damaged)? {
         let is_formula = cell.formula.is_some();
@@ -93,11 +95,13 @@ fn read_xlsx(
     Ok(())
 }
 
-fn read_ods(mut book: Ods<Source<'_>>, wanted: Option<&str>, csv: &mut Csv) -> Result<(), String> {
+fn read_ods(bytes: &[u8], wanted: Option<&str>, csv: &mut Csv) -> Result<(), String> {
+    let mut book = Ods::new(Cursor::new(bytes)).map_err(damaged)?;
     let sheets = book.sheets_metadata().to_vec();
     let name = choose(&sheets, wanted, |name| {
         Ok(!book.worksheet_range(name).map_err(damaged)?.is_empty())
     })?;
+    csv.merged = merged::in_ods(bytes, &name)?;
     let values = book.worksheet_range(&name).map_err(damaged)?;
     let formulas = book.worksheet_formula(&name).map_err(damaged)?;
     let (top, left) = formulas.start().unwrap_or_default();

@@ -17,7 +17,11 @@ fn packed(parts: &[(&str, &str)]) -> Vec<u8> {
 
 /// Its sheets are `First` and `Second`. The styles 1 to 3 show a date with its time, a time, and a duration.
 fn xlsx(first: &str, second: &str) -> Vec<u8> {
-    let sheet = |rows| format!("<worksheet><sheetData>{rows}</sheetData></worksheet>");
+    xlsx_merging(first, second, "")
+}
+
+fn xlsx_merging(first: &str, second: &str, merged: &str) -> Vec<u8> {
+    let sheet = |rows| format!("<worksheet><sheetData>{rows}</sheetData>{merged}</worksheet>");
     let kind = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let link = |id, kind_end, target| {
         format!(r#"<Relationship Id="{id}" Type="{kind}/{kind_end}" Target="{target}"/>"#)
@@ -84,6 +88,22 @@ fn sheets_become_their_csv() {
         <table:table-cell office:time-value="PT36H00M00S"/></table:table-row>
         <table:table-row table:number-rows-repeated="1048573"><table:table-cell table:number-columns-repeated="16384"/></table:table-row>"#;
     assert_eq!(read(&ods(rows), "").as_deref(), Ok(expected));
+}
+
+// Goal: a merged cell stands in each of its rows that says something else too, and in no row below them.
+#[test]
+fn a_merged_cell_holds_for_each_of_its_rows() {
+    let expected = Ok("1;2;3\n1;4;3\n;\n;5\n");
+    let rows = r#"<row r="1"><c r="A1"><v>1</v></c><c r="B1"><v>2</v></c><c r="C1"><v>3</v></c></row>
+        <row r="2"><c r="B2"><v>4</v></c></row><row r="4"><c r="B4"><v>5</v></c></row>"#;
+    let merged = r#"<mergeCells><mergeCell ref="A1:A3"/><mergeCell ref="C1:D2"/></mergeCells>"#;
+    assert_eq!(read(&xlsx_merging(rows, "", merged), "").as_deref(), expected);
+    let rows = r#"<table:table-row><table:table-cell office:value="1" table:number-rows-spanned="3"/><table:table-cell office:value="2"/>
+        <table:table-cell office:value="3" table:number-rows-spanned="2" table:number-columns-spanned="2"/></table:table-row>
+        <table:table-row><table:covered-table-cell/><table:table-cell office:value="4"/><table:covered-table-cell/></table:table-row>
+        <table:table-row><table:covered-table-cell/></table:table-row>
+        <table:table-row><table:table-cell/><table:table-cell office:value="5"/></table:table-row>"#;
+    assert_eq!(read(&ods(rows), "").as_deref(), expected);
 }
 
 // Goal: no sheet is guessed, and no formula is taken for an empty cell.
