@@ -12,6 +12,7 @@ const SEEDS: u64 = 200;
 /// Plans that broke something once, or reach a corner that seeds reach seldom.
 const KEPT: &[(&str, &str)] = &[
     ("answered-while-cancelled", include_str!("../plans/answered-while-cancelled.json")),
+    ("erased-while-talking-outside", include_str!("../plans/erased-while-talking-outside.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

@@ -5,7 +5,7 @@
 //! seen itself too.
 //!
 //! A merge may also bring a call of that caller which still runs, and one may arrive while the erasure is on its way to the log.
-//! Its record is written only at its end, so the erasure waits for that.
+//! Its record and its recording are written only at its end, so the erasure waits for that.
 
 use std::collections::BTreeMap;
 
@@ -45,15 +45,24 @@ impl Agenda {
         let unreported =
             machine.erasures().iter().filter(|row| !row.done_at.contains(&node) && !is_listed(row));
         let due = self.again.values().chain(unreported);
-        due.filter(|erasure| !self.awaits_contact(machine, erasure)).cloned().collect()
+        due.filter(|erasure| !self.awaits_caller(machine, erasure)).cloned().collect()
+    }
+
+    fn awaits_caller(&self, machine: &Machine, erasure: &Erasure) -> bool {
+        erasure.round() == Round::Caller
+            && (self.awaits_contact(machine, erasure) || self.awaits_outside_talk(machine, erasure))
+    }
+
+    /// A lone site numbers its contacts by itself, so after a merge their order says nothing.
+    fn awaits_outside_talk(&self, machine: &Machine, erasure: &Erasure) -> bool {
+        let calls = machine.conversations().iter().filter(|call| call.tenant == erasure.tenant);
+        let mut theirs = calls.filter(|call| machine.talks_outside(call, &erasure.spellings));
+        theirs.any(|call| call.contact.ordinal < erasure.id || self.has_merged_since(erasure))
     }
 
     /// True while a contact of the erasure's caller is not over. Without a merge only a call counts: a restored backup may
     /// have a voicemail that waits for days, and their other records must not stay so long.
     fn awaits_contact(&self, machine: &Machine, erasure: &Erasure) -> bool {
-        if erasure.round() != Round::Caller {
-            return false;
-        }
         let contacts = machine.queue().contacts().iter();
         let queued = contacts.filter(|row| erasure.is_about(row.tenant, &row.caller, row.admitted));
         let visits = machine.visits().iter();

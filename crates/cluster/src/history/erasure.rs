@@ -16,6 +16,10 @@ use tandem_routing::{
 
 use super::{EndedContact, HistoryCommand};
 use crate::{
+    calls::{
+        conversation::{Conversation, Stage},
+        leg::Leg,
+    },
     command::Rejection,
     feed::{FeedRow, What},
     ids::{ContactId, NodeId, Ordinal, TenantId},
@@ -153,6 +157,12 @@ impl What {
     }
 }
 
+/// The user of a `sip:` URI, or the number of a `tel:` URI.
+fn number_in(uri: &str) -> Option<CallerNumber> {
+    let (_scheme, rest) = uri.split_once(':')?;
+    rest.split(['@', ';']).next().map(CallerNumber::new)
+}
+
 impl Machine {
     /// The erasures that some member has not carried out yet.
     #[must_use]
@@ -168,6 +178,18 @@ impl Machine {
                 .erasures
                 .iter()
                 .any(|erasure| erasure.clear_contact(&mut ended.clone(), &BTreeSet::new()))
+    }
+
+    /// True when this caller talks with an outside party. Their contact has ended, but the call and its recording go on.
+    #[must_use]
+    pub fn talks_outside(&self, call: &Conversation, spellings: &[CallerNumber]) -> bool {
+        if !matches!(call.stage, Stage::Outside(_)) {
+            return false;
+        }
+        let recorded = self.recordings().get(&call.contact).map(|row| row.about.caller.clone());
+        let dialog = self.callers_leg(call.contact).and_then(Leg::dialog);
+        let in_dialog = dialog.and_then(|dialog| number_in(&dialog.remote_uri));
+        recorded.iter().chain(&in_dialog).any(|number| number.is_among(spellings))
     }
 
     /// The members that have not carried an erasure out yet.
@@ -217,10 +239,14 @@ impl Machine {
             return;
         }
         self.erasures.update(&id, |row| row.done_at.insert(node));
-        if !self.erasures.get(&id).is_some_and(|row| self.is_round_over(row)) {
+        let Some(erasure) = self.erasures.get(&id).filter(|row| self.is_round_over(row)).cloned()
+        else {
             return;
-        }
+        };
         if round == Round::Caller && self.has_second_round() {
+            self.forget_caller_of_ended_recordings(|about| {
+                erasure.is_about(about.tenant, &about.caller, about.began_in_log)
+            });
             self.erasures.update(&id, |row| {
                 row.spellings.clear();
                 row.done_at.clear();

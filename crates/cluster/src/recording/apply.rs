@@ -3,7 +3,7 @@
 use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState, EndReason},
-    name::Name,
+    name::{CallerNumber, Name},
     settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
     table::{Row, RowChange, Was},
     time::Millis,
@@ -294,6 +294,14 @@ impl Machine {
             self.recordings.iter().filter(|row| row.is_ended()).map(Row::key).collect::<Vec<_>>()
         {
             self.recordings.remove(&id);
+        }
+    }
+
+    /// A recording keeps its row until its copies are confirmed, and that may be after its caller's erasure.
+    pub(crate) fn forget_caller_of_ended_recordings(&mut self, is_theirs: impl Fn(&About) -> bool) {
+        let theirs = self.recordings.iter().filter(|row| row.is_ended() && is_theirs(&row.about));
+        for id in theirs.map(Row::key).collect::<Vec<_>>() {
+            self.recordings.update(&id, |row| row.about.caller = CallerNumber::default());
         }
     }
 

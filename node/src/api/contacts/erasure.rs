@@ -86,6 +86,7 @@ impl Api {
         let (mut live, mut lists, mut in_keys) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let (mut attempts, mut calling) = (Cursor::Begin, Vec::new());
+        let (mut conversations, mut outside) = (Cursor::Begin, Vec::new());
         let find = |view: View<'_>, look: &Look| {
             let is_theirs = |tenant, number: &CallerNumber| {
                 tenant == view.tenant && number.is_among(&spellings)
@@ -96,6 +97,10 @@ impl Api {
                 live.extend(numbers.any(|number| is_theirs(row.tenant, number)).then_some(row.id));
             }) && visits.each(look, view.machine.visits(), |row| {
                 live.extend(is_theirs(row.tenant, &row.caller).then_some(row.contact));
+            }) && conversations.each(look, view.machine.conversations(), |row| {
+                if row.tenant == view.tenant && view.machine.talks_outside(row, &spellings) {
+                    outside.push(row.contact);
+                }
             }) && attempts.each(look, view.machine.attempts(), |row| {
                 calling.extend(
                     row.lead
@@ -118,6 +123,11 @@ impl Api {
         if let Some(id) = live.first() {
             return Err(Status::failed_precondition(format!(
                 "nothing was erased, because this caller's {id} is not over; wait for its end, or run `tandem contact end {id}`"
+            )));
+        }
+        if let Some(id) = outside.first() {
+            return Err(Status::failed_precondition(format!(
+                "nothing was erased, because this caller still talks with the outside party to whom {id} was transferred; try again when that is over"
             )));
         }
         if let Some(campaign) = calling.first() {
