@@ -309,7 +309,9 @@ impl Command {
                 OutgoingCommand::Running(
                     RunningCommand::Take { .. } | RunningCommand::GiveUp { .. },
                 ) => RUNNING_EMERGENCIES_SINCE,
-                OutgoingCommand::Unwanted(_) | OutgoingCommand::HangsUpAsUnwanted(_) => SAFE_DEFAULTS_SINCE,
+                OutgoingCommand::Unwanted(_)
+                | OutgoingCommand::HangsUpAsUnwanted(_)
+                | OutgoingCommand::Blocked(_) => SAFE_DEFAULTS_SINCE,
                 OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Promise { .. }
                 | OutgoingCommand::CancelPromise { .. }

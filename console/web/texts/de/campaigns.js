@@ -108,6 +108,7 @@ export const campaigns = {
     unwanted: "Als unerwünscht markiert",
     "hung-up": "Vor der Ansage aufgelegt",
     closed: "Herausgenommen",
+    blocked: "Vom Netz blockiert",
   },
   resultsTitle: "Ergebnisse",
   ringing: "Klingeln",

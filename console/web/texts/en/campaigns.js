@@ -105,6 +105,7 @@ export const campaigns = {
     unwanted: "Marked as unwanted",
     "hung-up": "Hung up before the message",
     closed: "Taken out",
+    blocked: "Blocked by the network",
   },
   resultsTitle: "Results",
   ringing: "Ringing",

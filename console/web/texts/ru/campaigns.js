@@ -98,6 +98,7 @@ export const campaigns = {
     unwanted: "Отмечен как нежелательный",
     "hung-up": "Отбой до сообщения",
     closed: "Убран",
+    blocked: "Заблокирован сетью",
   },
   resultsTitle: "Результаты",
   ringing: "Идёт вызов",

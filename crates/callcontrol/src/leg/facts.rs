@@ -41,6 +41,8 @@ pub(crate) enum Fact {
     Unwanted,
     /// They say so as they hang up.
     HangsUpAsUnwanted,
+    /// A filter in the network has blocked our call to a lead.
+    Blocked,
     /// Dialog or media changed, or more numbers are needed.
     Report,
     /// The caller has shown that they have our 200.
@@ -194,6 +196,7 @@ impl Core {
             Fact::HangsUpAsUnwanted => {
                 OutgoingCommand::HangsUpAsUnwanted(LegFact { leg: id, epoch, fact: () }).into()
             }
+            Fact::Blocked => OutgoingCommand::Blocked(LegFact { leg: id, epoch, fact: () }).into(),
             Fact::Report => {
                 let fact = Box::new(report(leg, ahead));
                 Command::LegReport(LegFact { leg: id, epoch, fact })
@@ -314,7 +317,7 @@ impl Core {
     fn never_taken(&mut self, leg: &mut AnyLeg, fact: Fact) {
         match fact {
             // The log considers the leg answered, so report the failure as its end.
-            Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted => {
+            Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted | Fact::Blocked => {
                 self.tell(leg, Fact::Ended(LegEnd::Failed))
             }
             Fact::Ended(_) => leg.ownership = Ownership::Over,
@@ -334,9 +337,11 @@ impl Core {
             leg.reserve(reserved);
         }
         match told.fact {
-            Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted => {
-                leg.ownership = Ownership::Over
-            }
+            Fact::Ended(_)
+            | Fact::Failed(_)
+            | Fact::WrongNumber
+            | Fact::Unwanted
+            | Fact::Blocked => leg.ownership = Ownership::Over,
             Fact::GivenAway | Fact::SentHome => {
                 leg.ownership = Ownership::Lost;
                 return;
@@ -389,7 +394,10 @@ fn report(leg: &AnyLeg, ahead: Option<Reserved>) -> Report {
 
 /// True for facts after which the log removes the leg.
 fn is_last(fact: Fact) -> bool {
-    matches!(fact, Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted)
+    matches!(
+        fact,
+        Fact::Ended(_) | Fact::Failed(_) | Fact::WrongNumber | Fact::Unwanted | Fact::Blocked
+    )
 }
 
 fn is_settled(leg: &Leg) -> bool {

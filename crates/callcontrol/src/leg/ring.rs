@@ -54,6 +54,8 @@ use crate::{
 
 /// The status by which a person says that they want no such calls (RFC 8197).
 pub(super) const UNWANTED: u16 = 607;
+/// The status by which a filter in the network rejects a call, and says that further ones will likely fail (RFC 8688).
+const REJECTED: u16 = 608;
 
 /// The CSeq of the INVITE that begins a dialog.
 pub(crate) const INVITE_CSEQ: u32 = 1;
@@ -442,7 +444,13 @@ impl Core {
             (None, _) => DeclineCause::DeviceFailed,
         };
         self.note(Note::PhoneFailed { leg: leg.id, status });
-        self.tell(leg, Fact::Failed(cause));
+        // The log knows of blocked calls since the machine version in which it takes opt-outs.
+        let is_blocked = status == Some(REJECTED)
+            && leg
+                .view
+                .as_ref()
+                .is_some_and(|view| view.sip.may_opt_out && view.sip.shortest_ring.is_some());
+        self.tell(leg, if is_blocked { Fact::Blocked } else { Fact::Failed(cause) });
     }
 
     /// The phone cannot be used.

@@ -250,6 +250,19 @@ fn an_unwanted_call_is_an_opt_out() {
     assert!(world.log.machine.has_opted_out(TENANT, &other));
 }
 
+// Goal: a number that a filter blocks with 608 is not called again. The lead's next number is, and nobody has opted out.
+#[test]
+fn a_blocked_number_is_not_called_again() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Rejects(100, 608);
+    let settings = r#""flow": "note", "retry_failed_ms": 1000"#;
+    start_without_agents(&mut world, settings, vec![lead(&[ANN, "+4950100002"])]);
+    world.run(40_000);
+    assert_eq!(results(&world), ["blocked", "blocked"]);
+    assert_eq!((called(&world), open_leads(&world)), (2, 0));
+    assert!(!world.log.machine.has_opted_out(TENANT, &CallerNumber::new(ANN)));
+}
+
 // Goal: a person who has answered opts out by the reason of their BYE, and by no other reason.
 #[test]
 fn hanging_up_as_unwanted_is_an_opt_out() {

@@ -541,6 +541,7 @@ fn can_be_merged(command: &Command) -> bool {
             | OutgoingCommand::WrongNumber(_)
             | OutgoingCommand::Unwanted(_)
             | OutgoingCommand::HangsUpAsUnwanted(_)
+            | OutgoingCommand::Blocked(_)
             | OutgoingCommand::Running(_) => true,
             OutgoingCommand::Promise { .. }
             | OutgoingCommand::CancelPromise { .. }

@@ -47,6 +47,17 @@ impl Machine {
         Ok(reply)
     }
 
+    /// Only the attempt notes the cause. For its leg and its agent, the call has failed like any other.
+    pub(crate) fn call_is_blocked(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<()>,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
+        let failed = LegFact { leg: fact.leg, epoch: fact.epoch, fact: DeclineCause::DeviceFailed };
+        self.leg_failed(proposer, &failed, events)
+    }
+
     pub(crate) fn hangs_up_as_unwanted(
         &mut self,
         proposer: Owner,

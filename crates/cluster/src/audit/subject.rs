@@ -262,6 +262,7 @@ impl Machine {
                 OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Unwanted(_)
                 | OutgoingCommand::HangsUpAsUnwanted(_)
+                | OutgoingCommand::Blocked(_)
                 | OutgoingCommand::NoteEmergency(_)
                 | OutgoingCommand::PutRanges(_)
                 | OutgoingCommand::CallerIsRegistered(_)

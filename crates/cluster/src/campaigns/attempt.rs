@@ -53,10 +53,12 @@ pub enum AttemptResult {
     HungUp,
     /// A manager or a program has taken the lead out.
     Closed,
+    /// A filter in the network has blocked the call. That is no opt-out, because the person was not asked.
+    Blocked,
 }
 
 impl AttemptResult {
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::Talked,
         Self::Late,
         Self::Abandoned,
@@ -76,6 +78,7 @@ impl AttemptResult {
         Self::Unwanted,
         Self::HungUp,
         Self::Closed,
+        Self::Blocked,
     ];
 
     #[must_use]
@@ -100,6 +103,7 @@ impl AttemptResult {
             Self::Unwanted => "unwanted",
             Self::HungUp => "hung-up",
             Self::Closed => "closed",
+            Self::Blocked => "blocked",
         }
     }
 

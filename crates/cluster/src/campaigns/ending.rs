@@ -39,7 +39,7 @@ fn pause_after(rules: &CampaignRules, result: AttemptResult) -> Option<Millis> {
         AttemptResult::Busy => Some(rules.retries.busy),
         AttemptResult::NotAnswered => Some(rules.retries.not_answered),
         AttemptResult::Failed => Some(rules.retries.failed),
-        AttemptResult::WrongNumber => Some(SOON),
+        AttemptResult::WrongNumber | AttemptResult::Blocked => Some(SOON),
         AttemptResult::Talked
         | AttemptResult::Late
         | AttemptResult::Played
@@ -65,7 +65,7 @@ impl Attempt {
         progress.next =
             if is_reached { self.place } else { ((usize::from(self.place) + 1) % count) as u8 };
         progress.needs_agent |= result.is_abandoned();
-        if result == AttemptResult::WrongNumber {
+        if matches!(result, AttemptResult::WrongNumber | AttemptResult::Blocked) {
             progress.wrong.add(self.place.into());
         }
         let has_number = (0..count).any(|place| !progress.wrong.has(place));
@@ -177,13 +177,13 @@ impl Machine {
             Some(result) => {
                 let record = self.record_of_attempt(&row, &rules, result);
                 if row.call.is_some() {
-                    // A trunk that wants numbers in another form calls them all wrong.
+                    // A trunk that wants numbers in another form calls them all wrong, and a filter may block every call.
+                    let is_failure = matches!(
+                        result,
+                        AttemptResult::Failed | AttemptResult::WrongNumber | AttemptResult::Blocked
+                    );
                     campaign.failures =
-                        if matches!(result, AttemptResult::Failed | AttemptResult::WrongNumber) {
-                            campaign.failures.saturating_add(1)
-                        } else {
-                            0
-                        };
+                        if is_failure { campaign.failures.saturating_add(1) } else { 0 };
                     campaign.learned.learn(&record);
                     self.count_call_without_contact(&row, &rules, &record);
                 }

@@ -47,6 +47,7 @@ enum News {
     Failed(DeclineCause),
     WrongNumber,
     Unwanted,
+    Blocked,
 }
 
 fn news_in(command: &Command) -> Option<LegFact<News>> {
@@ -60,6 +61,9 @@ fn news_in(command: &Command) -> Option<LegFact<News>> {
         }
         Command::Outgoing(outgoing) if let OutgoingCommand::Unwanted(report) = &**outgoing => {
             news(report.leg, report.epoch, News::Unwanted)
+        }
+        Command::Outgoing(outgoing) if let OutgoingCommand::Blocked(report) = &**outgoing => {
+            news(report.leg, report.epoch, News::Blocked)
         }
         _ => None,
     }
@@ -89,6 +93,7 @@ impl Machine {
             }
             News::WrongNumber => row.result = Some(AttemptResult::WrongNumber),
             News::Unwanted => row.result = Some(AttemptResult::Unwanted),
+            News::Blocked => row.result = Some(AttemptResult::Blocked),
             News::Failed(DeclineCause::Busy | DeclineCause::Refused) => {
                 row.result = Some(AttemptResult::Busy)
             }

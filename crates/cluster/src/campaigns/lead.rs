@@ -86,7 +86,7 @@ pub struct Progress {
     pub tries: u8,
     /// The place of the number that is tried next.
     pub next: u8,
-    /// The numbers that do not exist. A lead who is closed during an attempt has [`NumberSet::ALL`].
+    /// The numbers that do not exist or are blocked. A lead who is closed during an attempt has [`NumberSet::ALL`].
     pub wrong: NumberSet,
     /// After an abandoned call, the person is called only with an agent on the line.
     pub needs_agent: bool,

@@ -316,7 +316,10 @@ impl Found {
             && matches!(
                 self.last_result(),
                 Some(
-                    AttemptResult::WrongNumber | AttemptResult::NotAnswered | AttemptResult::Failed
+                    AttemptResult::WrongNumber
+                        | AttemptResult::NotAnswered
+                        | AttemptResult::Failed
+                        | AttemptResult::Blocked
                 )
             );
         let again = if was_out_of_reach { self.reopen() } else { None };

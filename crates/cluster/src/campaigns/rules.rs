@@ -100,7 +100,7 @@ pub enum LeadDecision {
     /// The number at this place is called.
     Call(u8),
     PutOff(Millis),
-    /// `None`: it has had its tries, or has only numbers that do not exist. Its last record says so.
+    /// `None`: it has had its tries, or has only numbers that do not exist or are blocked. Its last record says so.
     Close(Option<AttemptResult>),
 }
 

@@ -85,6 +85,8 @@ pub enum OutgoingCommand {
     Unwanted(LegFact<()>),
     /// The person has answered, and says the same as they hang up. The leg's end follows.
     HangsUpAsUnwanted(LegFact<()>),
+    /// A filter in the network has blocked this call to a lead. The leg is over.
+    Blocked(LegFact<()>),
 }
 
 /// What makes a live contact an outgoing one.
@@ -157,6 +159,7 @@ impl Machine {
                 self.hangs_up_as_unwanted(proposer, fact, events)
             }
             OutgoingCommand::Unwanted(fact) => self.call_is_unwanted(proposer, fact, events),
+            OutgoingCommand::Blocked(fact) => self.call_is_blocked(proposer, fact, events),
             OutgoingCommand::Promise { tenant, agent, queue, number, due } => {
                 self.promise(*tenant, (agent.as_ref(), queue.as_ref()), number, *due)
             }

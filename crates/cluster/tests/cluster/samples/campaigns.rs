@@ -129,7 +129,7 @@ fn changes_of_leads_keep_their_encoding() {
         Change::Renumber { to: lead(), turn, progress: progress(), tries: Vec::new() },
     ];
     let changes = closings.chain(others);
-    let commands: [Command; 4] = [
+    let commands: [Command; 5] = [
         CampaignCommand::ChangeLeads(LeadChanges {
             tenant,
             campaign: campaign.clone(),
@@ -151,11 +151,14 @@ fn changes_of_leads_keep_their_encoding() {
             fact: (),
         })
         .into(),
+        OutgoingCommand::Blocked(LegFact { leg: LegId::default(), epoch: LegEpoch(3), fact: () })
+            .into(),
     ];
     assert!(commands.iter().all(|command| command.since() == 30));
     let mut samples = Samples::read("leads-since-30.hex");
     keep(&mut samples, "command", commands);
     keep(&mut samples, "variants", [(Wanted::NotAtAll, Stage::Greeting)]);
+    keep(&mut samples, "result", [AttemptResult::Blocked]);
     let event = What::AttemptWithReferenceEnded {
         campaign: campaign.clone(),
         lead: LeadId(3),

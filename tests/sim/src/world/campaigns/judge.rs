@@ -201,9 +201,9 @@ impl Judge {
             object(
                 counts
                     && !self.doubting.contains(&row.campaign_id)
-                    && record.result == AttemptResult::WrongNumber
+                    && gives_number_up(record.result)
                     && record.person.number == *row.number(),
-                "at a wrong number",
+                "at a wrong or blocked number",
             );
             let is_on_the_line =
                 machine.queue().contacts().contains(&row.contact) || row.agent.is_some();
@@ -248,6 +248,10 @@ impl Judge {
         ((abandoned + at_risk) * 100 > answered * rules.abandoned_percent_max)
             .then(|| format!("K2: {at_risk} calls ring without an agent, and {abandoned} of {answered} are abandoned"))
     }
+}
+
+const fn gives_number_up(result: AttemptResult) -> bool {
+    matches!(result, AttemptResult::WrongNumber | AttemptResult::Blocked)
 }
 
 const fn is_final(result: AttemptResult) -> bool {
@@ -357,7 +361,7 @@ pub fn at_rest(world: &World) -> Vec<String> {
             let is_closed = last.is_some_and(|last| {
                 is_final(last.result)
                     || last.has_opted_out
-                    || last.result == AttemptResult::WrongNumber
+                    || gives_number_up(last.result)
                     || u64::from(last.try_number) >= rules.tries_max
             });
             let turns = waiting.iter().filter(|other| **other == lead).count();
