@@ -58,7 +58,7 @@ fn date(text: &str) -> Result<Date, String> {
         .trim()
         .parse()
         .map_err(|_| "write the year, the month and the day, as 2026-12-01".to_owned())?;
-    // A plan asks no node. The day may have begun earlier in the east.
+    // The plan of a whole register asks no node about it. The day may have begun earlier in the east.
     if date
         .yesterday()
         .is_ok_and(|before| before > TimeZone::UTC.to_datetime(Timestamp::now()).date())
@@ -66,6 +66,19 @@ fn date(text: &str) -> Result<Date, String> {
         return Err("the register's date is in the future".to_owned());
     }
     Ok(date)
+}
+
+/// Only a node knows of which areas a list has a register. A whole register needs none, so its plan works with nodes of 0.4.0 too.
+async fn check_areas(session: &Session, begin: api::RegisterBegin) -> Result<(), CliError> {
+    if begin.changed_areas.is_empty() {
+        return Ok(());
+    }
+    let request = api::LoadRegisterRequest {
+        tenant: session.tenant(),
+        step: Some(Step::Check(begin)),
+        ..api::LoadRegisterRequest::default()
+    };
+    session.look(&request, CallersClient::load_register).await.map(drop)
 }
 
 impl Load {
@@ -114,7 +127,13 @@ impl Load {
             .plan
             .map(|plan| format!("; those without + were read as numbers of {plan}"));
         let read_as = read_as.unwrap_or_default();
+        let begin = api::RegisterBegin {
+            list: self.list.clone(),
+            date_utc_ms,
+            changed_areas: Vec::from_iter(changed_areas),
+        };
         if self.importing.dry_run {
+            check_areas(session, begin).await?;
             let removed = if self.add { 0 } else { before };
             let mut details = vec![format!(
                 "{} numbers of {date} would be loaded into {}{read_as}",
@@ -146,11 +165,6 @@ impl Load {
             let request =
                 api::LoadRegisterRequest { tenant, idempotency_key, load, step: Some(step) };
             session.change(&request, CallersClient::load_register).await
-        };
-        let begin = api::RegisterBegin {
-            list: self.list.clone(),
-            date_utc_ms,
-            changed_areas: Vec::from_iter(changed_areas),
         };
         let begun = step(0, Step::Begin(begin), "begin").await?;
         let mut after = 0;

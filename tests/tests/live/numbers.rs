@@ -120,6 +120,29 @@ async fn one_reading_of_numbers() {
     center.close().await;
 }
 
+// Goal: the plan of a list of changes is refused for an area without a register, as its load is, and loads nothing.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_checks_the_areas_of_changes() {
+    let center = Center::open(Lab::start().await).await;
+    let file = center.lab.file("register.csv");
+    let load =
+        ["callers", "load", "national", file.to_str().unwrap(), "--dial-region", "US", "--add"];
+    let plan = [&load[..], &["--dry-run"]].concat();
+    fs::write(&file, "2025550100\n2025550101\n").unwrap();
+    center.tandem(&load);
+    let lists = center.tandem(&["callers", "list"])["lists"].clone();
+
+    fs::write(&file, "4155550143,2026-12-02,A\n").unwrap();
+    for words in [&plan[..], &load[..]] {
+        let (_, said) = center.refused(words);
+        assert!(said.contains("begin with +1415"), "{said}");
+    }
+    fs::write(&file, "2025550143,2026-12-02,A\n").unwrap();
+    center.tandem(&plan);
+    assert_eq!(center.tandem(&["callers", "list"])["lists"], lists);
+    center.close().await;
+}
+
 async fn until_calls_are_taken(lab: &Lab) {
     let takes =
         async || Ok(lab.cluster.api(0)?.status_local().await?.nodes[0].takes_calls == "yes");

@@ -46,12 +46,11 @@ impl Api {
         let (tenant, key) = (self.tenant(&asked.tenant).await?, asked.idempotency_key);
         let id = Ordinal(asked.load);
         let step = match asked.step {
-            Some(Step::Begin(api::RegisterBegin { list, date_utc_ms, changed_areas })) => {
-                let list = name("list", &list)?;
-                self.check_register_date(date_utc_ms)?;
-                self.check_changed_areas(&asked.tenant, &list, changed_areas).await?;
-                RegisterCommand::Begin { list, date: UtcMillis(date_utc_ms) }
+            Some(Step::Check(begin)) => {
+                self.checked_begin(&asked.tenant, begin).await?;
+                return Ok(api::LoadRegisterReply::default());
             }
+            Some(Step::Begin(begin)) => self.checked_begin(&asked.tenant, begin).await?,
             Some(Step::Part(part)) => {
                 self.append(tenant, id, &part).await?;
                 return Ok(api::LoadRegisterReply { load: id.0 });
@@ -61,13 +60,26 @@ impl Api {
                     if keep_earlier { EarlierLoads::Stay } else { EarlierLoads::AreReplaced };
                 RegisterCommand::Finish { id, earlier }
             }
-            None => return Err(Status::invalid_argument("give one of begin, part and finish")),
+            None => {
+                return Err(Status::invalid_argument("give one of check, begin, part and finish"));
+            }
         };
         let load = match self.propose(command(tenant, step), key).await? {
             Reply::LoadBegun(id) => id,
             _ => id,
         };
         Ok(api::LoadRegisterReply { load: load.0 })
+    }
+
+    async fn checked_begin(
+        &self,
+        tenant: &str,
+        begin: api::RegisterBegin,
+    ) -> Result<RegisterCommand, Status> {
+        let list = name("list", &begin.list)?;
+        self.check_register_date(begin.date_utc_ms)?;
+        self.check_changed_areas(tenant, &list, begin.changed_areas).await?;
+        Ok(RegisterCommand::Begin { list, date: UtcMillis(begin.date_utc_ms) })
     }
 
     pub(super) fn check_register_date(&self, date_utc_ms: u64) -> Result<(), Status> {
