@@ -16,6 +16,7 @@ use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis};
 use tonic::Status;
 
+use super::named_rows::{NamedRows, Older};
 use crate::{
     cluster::{consensus::Core, replica::Replica, transport::Purpose},
     rpc::peer_client::PeerClient,
@@ -47,6 +48,37 @@ enum Had {
     Everything,
     /// It has a gap too.
     Part,
+}
+
+/// What a node asks its peers for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Wanted {
+    /// When the gap begins.
+    begins: ClusterTime,
+    /// From when on the rows are wanted that are kept for `history_days`.
+    since: ClusterTime,
+    older: Older,
+}
+
+impl Wanted {
+    /// Retention would at once delete what is older than `kept_from`.
+    fn new(
+        begins: ClusterTime,
+        kept_from: ClusterTime,
+        merged: &[RangeInclusive<ClusterTime>],
+    ) -> Self {
+        // The gap may begin between two steps of a merge: the one with an event, and the one with the row that it names.
+        let split = merged.iter().filter(|time| time.contains(&begins));
+        let since = split.map(|time| *time.start()).min().unwrap_or(begins).max(kept_from);
+        let older = if since == kept_from {
+            Older::Nothing
+        } else if merged.is_empty() {
+            Older::Outcomes
+        } else {
+            Older::OutcomesAndEnds
+        };
+        Self { begins, since, older }
+    }
 }
 
 /// Records that rows of all later entries may be missing; returns once that is on disk.
@@ -97,8 +129,7 @@ pub(crate) async fn page(
     core: &Core,
     asked: wire::HistoryRequest,
 ) -> Result<wire::HistoryReply, Status> {
-    let applied = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
-    if applied < asked.through {
+    if applied_index(core) < asked.through {
         return Err(Status::unavailable("this node has not applied what is asked for yet"));
     }
     let broken = |error: StoreError| Status::unavailable(format!("the history: {error}"));
@@ -163,12 +194,13 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
         return Ok(Filled::NotYet);
     }
     let now = core.store.read(|replica, _| replica.0.now());
-    // Do not fetch what retention would delete at once.
-    let since = begins.max(ClusterTime(now.0.saturating_sub(kept_for.0)));
+    let merged: Vec<_> =
+        core.store.read(|replica, _| merges(&replica.0).map(|(_, time)| time).collect());
+    let wanted = Wanted::new(begins, ClusterTime(now.0.saturating_sub(kept_for.0)), &merged);
     let others = core.others();
     let (mut answered, mut is_whole) = (0, false);
     for node in &others {
-        match pull(core, *node, since, begins).await {
+        match pull(core, *node, wanted).await {
             Ok(Had::Part) => answered += 1,
             Ok(Had::Everything) => {
                 is_whole = true;
@@ -193,29 +225,27 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
 }
 
 /// Fetches all missing rows that one node has.
-async fn pull(
-    core: &Core,
-    node: NodeId,
-    since: ClusterTime,
-    audit_since: ClusterTime,
-) -> Result<Had, Status> {
-    let through = core.store.read(|_, applied| applied.map_or(0, |id| id.index));
+async fn pull(core: &Core, node: NodeId, wanted: Wanted) -> Result<Had, Status> {
+    // A merge brings the outcome of a contested contact at once, and its events only when the contest is over.
+    let contested = core.store.read(|replica, _| {
+        NamedRows::outcomes_of(replica.0.contests().iter().map(|row| row.contact))
+    });
+    pull_named(core, node, contested).await?;
+    let through = applied_index(core);
     let mut after = bytes::Bytes::new();
     let mut had = Had::Everything;
     loop {
         let message = wire::HistoryRequest {
             after,
-            since_ms: since.0,
-            audit_since_ms: audit_since.0,
+            since_ms: wanted.since.0,
+            audit_since_ms: wanted.begins.0,
             through,
         };
         let reply = ask(core, node, message, PAGE_WITHIN).await?;
-        let rows: Vec<Row> =
-            reply.rows.into_iter().map(|row| (row.key.into(), row.value.into())).collect();
-        if !rows.is_empty() {
-            let imported = core.store.history_import(rows).await;
-            imported.map_err(|error| Status::aborted(error.to_string()))?;
-        }
+        let rows: Vec<Row> = reply.rows.into_iter().map(row_of).collect();
+        let named = NamedRows::by_events(&rows, wanted.older);
+        import(core, rows).await?;
+        pull_named(core, node, named).await?;
         if !reply.is_whole {
             had = Had::Part;
         }
@@ -227,6 +257,39 @@ async fn pull(
     }
 }
 
+/// Fetches these rows whatever their times are.
+async fn pull_named(core: &Core, node: NodeId, mut named: NamedRows) -> Result<(), Status> {
+    while let Some(after) = named.next_after() {
+        tokio::time::sleep(PAUSE).await;
+        let message = wire::HistoryRequest {
+            after: after.into(),
+            since_ms: 0,
+            audit_since_ms: 0,
+            through: applied_index(core),
+        };
+        let reply = ask(core, node, message, PAGE_WITHIN).await?;
+        let rows = named.pick(reply.rows.into_iter().map(row_of).collect(), &reply.last);
+        import(core, rows).await?;
+    }
+    Ok(())
+}
+
+fn applied_index(core: &Core) -> u64 {
+    core.store.read(|_, applied| applied.map_or(0, |id| id.index))
+}
+
+fn row_of(row: wire::HistoryRow) -> Row {
+    (row.key.into(), row.value.into())
+}
+
+async fn import(core: &Core, rows: Vec<Row>) -> Result<(), Status> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let imported = core.store.history_import(rows).await;
+    imported.map_err(|error| Status::aborted(error.to_string()))
+}
+
 /// The first row behind a key in another node's history.
 pub(super) async fn first_row_at(
     core: &Core,
@@ -235,7 +298,7 @@ pub(super) async fn first_row_at(
 ) -> Result<Option<Row>, Status> {
     let message = wire::HistoryRequest { after: after.into(), ..<_>::default() };
     let reply = ask(core, node, message, ROW_WITHIN).await?;
-    Ok(reply.rows.into_iter().next().map(|row| (row.key.into(), row.value.into())))
+    Ok(reply.rows.into_iter().next().map(row_of))
 }
 
 async fn ask(
@@ -252,4 +315,27 @@ async fn ask(
     let asking = client.history(core.signed(node, DiskId(record.disk().0), message));
     let reply = tokio::time::timeout(within, asking).await;
     Ok(reply.map_err(|_| Status::deadline_exceeded("no page in time"))??.into_inner())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    // Goal: a node asks for the whole of a merge that its gap has split, and looks for older rows only if it would keep them.
+    #[test]
+    fn a_gap_reaches_back_where_it_must() {
+        for (begins, kept_from, merge, since, older) in [
+            (0, 0, Some((40, 60)), 0, Older::Nothing),
+            (50, 70, None, 70, Older::Nothing),
+            (50, 10, None, 50, Older::Outcomes),
+            (50, 10, Some((20, 30)), 50, Older::OutcomesAndEnds),
+            (50, 10, Some((40, 60)), 40, Older::OutcomesAndEnds),
+            (50, 10, Some((60, 70)), 50, Older::OutcomesAndEnds),
+        ] {
+            let merged = merge.map(|(began, at)| ClusterTime(began)..=ClusterTime(at));
+            let begins = ClusterTime(begins);
+            let wanted = Wanted::new(begins, ClusterTime(kept_from), merged.as_slice());
+            assert_eq!(wanted, Wanted { begins, since: ClusterTime(since), older });
+        }
+    }
 }

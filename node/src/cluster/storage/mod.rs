@@ -10,6 +10,7 @@ pub(crate) mod forms;
 pub(crate) mod history;
 pub(crate) mod lanes;
 pub(crate) mod leads;
+mod named_rows;
 mod old_entries;
 pub(crate) mod registers;
 pub(crate) mod retention;
