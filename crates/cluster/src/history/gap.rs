@@ -1,6 +1,6 @@
 //! Which rows a node may lack when it has caught up by a snapshot, which has the state but no history.
 
-use tandem_routing::time::ClusterTime;
+use tandem_routing::{limits::INTERVAL_MS, time::ClusterTime};
 
 use super::shelves::{Kept, Merging, Shelf};
 use crate::{alone::lane, ids::SiteId};
@@ -28,8 +28,9 @@ impl Gap {
             | Kept::WithOwner(_)
             | Kept::WithTenant
             | Kept::WithRecording
-            | Kept::AsAudit
-            | Kept::AsFigures => self.begins,
+            | Kept::AsAudit => self.begins,
+            // A corrected clock closes the open quarter, with the time at which the running one has begun.
+            Kept::AsFigures => ClusterTime(self.begins.0.saturating_sub(INTERVAL_MS)),
         };
         self.has_merge && may_be_copied(shelf, key)
             || shelf.time_of(value).is_none_or(|time| time >= from)

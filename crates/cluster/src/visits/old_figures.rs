@@ -78,7 +78,8 @@ impl Machine {
         let place = Place { subject: block::Subject::Visit, grain: Grain::Quarter, begins, start };
         // An interval may move in several steps, and a merge may add to one that has moved.
         let ordinal = self.queue.reserve_ordinals(1);
-        for (mut key, value) in place.blocks(self.group, start, entries) {
+        // A node that catches up by a snapshot finds the blocks that it lacks by their time.
+        for (mut key, value) in place.blocks(self.group, self.now(), entries) {
             key.extend(ordinal.0.to_be_bytes());
             self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
         }

@@ -49,6 +49,8 @@ fn moved(version: u16) -> Vec<(Option<Subject>, u32)> {
             found.push((Subject::of_stored_name(name), counts.entered));
         };
         block::read(row.value.as_ref().unwrap(), |tenant, _| tenant == TENANT, note).unwrap();
+        // A node that has skipped this entry finds the block by its time.
+        assert_eq!(block::closed_at(row.value.as_ref().unwrap()), Some(sim.machine.now()));
     }
     found
 }

@@ -4,10 +4,14 @@ use tandem_cluster::{
     access::{Author, Origin, Proof},
     alone::lane,
     audit::{Record, Verdict},
+    figures::block::{BreakSums, Grain, Place, Subject},
     history::{gap::Gap, outcome::Outcome, shelves::Shelf},
     ids::{ContactId, Ordinal, SiteId},
 };
-use tandem_routing::time::{ClusterTime, UtcMillis};
+use tandem_routing::{
+    limits::INTERVAL_MS,
+    time::{ClusterTime, Millis, UtcMillis},
+};
 
 use crate::common::{GROUP, TENANT};
 
@@ -65,6 +69,20 @@ fn a_gap_is_filled_by_each_shelfs_time() {
         assert!(GAP.may_lack(&shelf.key(GROUP, &[0; 16]), &[u8::MAX]), "{shelf:?}");
     }
     assert!(GAP.may_lack(&[0, 0, u8::MAX], &[]));
+}
+
+// Goal: a block that was written in the gap may have the time at which its quarter began, and is sent nevertheless.
+#[test]
+fn a_gap_has_the_figures_of_its_first_quarter() {
+    let begins = ClusterTime(INTERVAL_MS + 100);
+    let gap = Gap { begins, kept_from: begins, has_merge: false };
+    let block = |closed| {
+        let place = Place::first(Subject::Break, Grain::Quarter, UtcMillis(0));
+        let entry = (TENANT, "lunch", BreakSums { time: Millis(1) });
+        place.blocks(GROUP, ClusterTime(closed), [entry]).remove(0)
+    };
+    assert!(is_sent(gap, block(100)));
+    assert!(!is_sent(gap, block(99)));
 }
 
 // Goal: a node that has skipped a merge gets what the lone site had written before the gap, also in the audit.
