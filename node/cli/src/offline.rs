@@ -318,7 +318,8 @@ pub(super) fn inspect(
 }
 
 pub(super) fn recover(arguments: &Recover, form: Form) -> Result<(), CliError> {
-    let meaning = "What a majority had decided and this node had not heard is lost. The new cluster has an \
+    let meaning = "What a majority had decided and this node had not heard is lost. If it was cut off for a while, \
+        repeat the revocations of that time: check `tandem token list` and `tandem user list`. The new cluster has an \
         identity of its own: nodes of the old one are refused, also if they come back.";
     let stage = IdentityStage::Ready;
     found(&arguments.from, &arguments.founding, stage, Calls::Live, None, meaning, form)
