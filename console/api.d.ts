@@ -338,7 +338,7 @@ export interface SignOutRequest { }
 export interface SignOutReply { }
 export interface ChangePasswordRequest { password: string; new_password: string; }
 export interface SetSecondFactorRequest { password: string; key: string; code: string; }
-export interface UserChangedReply { has_password: boolean; }
+export interface UserChangedReply { has_password: boolean; tokens: Token[]; }
 export interface ListUsersRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; page_size: number; page_token: string; }
 export interface ListSessionsReply { as_of?: AsOf; sessions: OpenSession[]; next_page_token: string; }
 export interface OpenSession { name: string; tenant: string; grant?: Grant; way: string; expires_utc_ms: number; }
@@ -348,7 +348,7 @@ export interface PutUserRequest { name: string; tenant: string; grant?: Grant; p
 export interface UserRequest { name: string; tenant: string; idempotency_key: string; }
 export interface ListTokensRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListTokensReply { as_of?: AsOf; tokens: Token[]; }
-export interface Token { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; expired: boolean; }
+export interface Token { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; expired: boolean; creator: string; creator_removed: boolean; }
 export interface CreateTokenRequest { name: string; tenant: string; grant?: Grant; lasts_ms: number; }
 export interface CreateTokenReply { token: string; expires_utc_ms: number; }
 export interface RevokeTokenRequest { name: string; tenant: string; idempotency_key: string; }

@@ -738,7 +738,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning }
             exp_annotations:
-              summary: A token ends within 14 days, or has just ended.
+              summary: A token ends within 14 days, has just ended, or was created by a removed user.
               runbook: docs/alerts/TandemTokenEndsSoon.md
       - { eval_time: 25m, alertname: TandemTokenEndsSoon, exp_alerts: [] }
 

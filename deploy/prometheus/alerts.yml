@@ -377,7 +377,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A token ends within 14 days, or has just ended.
+          summary: A token ends within 14 days, has just ended, or was created by a removed user.
           runbook: docs/alerts/TandemTokenEndsSoon.md
 
       # Not beside TandemDiskFilling, because the folders often share one disk.

@@ -24,8 +24,8 @@ use tandem_routing::{
 
 use crate::{
     access::{
-        AllowedHost, FormerTenant, Hire, Provider, Token, User, VersionAuthors, WebAddress,
-        Webhook, WebhookHeader, WrongCodes,
+        AllowedHost, FormerTenant, Hire, Provider, Token, TokenCreator, User, VersionAuthors,
+        WebAddress, Webhook, WebhookHeader, WrongCodes,
     },
     alerts::{Alert, AlertRule},
     alone::{
@@ -275,6 +275,7 @@ machine_tables! {
             counted_ends: CountedEnds { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
             times_off: TimeOff { alone: Local, erasure: NoCaller, index: Plain, call: None },
             supervision_authors: SupervisionAuthor { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
+            token_creators: TokenCreator { alone: Read, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -36,7 +36,7 @@ enum Command {
         #[arg(long, default_value_t = 365, value_parser = clap::value_parser!(u64).range(1..=3_650))]
         days: u64,
     },
-    /// List tokens with their ends: all of them, or those of --tenant.
+    /// List tokens with their ends and creators: all of them, or those of --tenant.
     #[command(after_help = "Example:\n  tandem token list")]
     List {
         #[command(flatten)]
@@ -72,7 +72,8 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::List { reading } => {
                 let request =
                     api::ListTokensRequest { consistency: reading.consistency.into(), tenant };
-                output::print(form, &session.look(&request, TokensClient::list).await?, table)
+                let reply = session.look(&request, TokensClient::list).await?;
+                output::print(form, &reply, |reply| table(&reply.tokens))
             }
             Command::Revoke { name } => {
                 let request =
@@ -85,11 +86,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
     })
 }
 
-fn table(reply: &api::ListTokensReply) -> String {
-    let rows = reply.tokens.iter().map(|token| {
+pub(super) fn table(tokens: &[api::Token]) -> String {
+    let rows = tokens.iter().map(|token| {
         let [role, tenant, rights] = grant::cells(&token.tenant, token.grant.as_ref());
         let expires = clock(token.expires_utc_ms) + if token.expired { " (expired)" } else { "" };
-        [token.name.clone(), role, tenant, rights, expires]
+        let creator = token.creator.clone() + if token.creator_removed { " (removed)" } else { "" };
+        [token.name.clone(), role, tenant, rights, expires, creator]
     });
-    output::table(["token", "role", "tenant", "rights", "expires"], rows)
+    output::table(["token", "role", "tenant", "rights", "expires", "created by"], rows)
 }

@@ -83,7 +83,7 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove a user and end their sessions. Tokens that they have created stay.
+    /// Remove a user and end their sessions. Tokens that they have created go on, and are listed for you to replace.
     #[command(after_help = "Example:\n  tandem user remove ada")]
     Remove {
         /// Name of the user.
@@ -158,7 +158,17 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Logout { name } => {
                 session.change(&about(name), UsersClient::end_sessions).await?
             }
-            Command::Remove { name } => session.change(&about(name), UsersClient::remove).await?,
+            Command::Remove { name } => {
+                let reply = session.change(&about(name), UsersClient::remove).await?;
+                if !reply.tokens.is_empty() {
+                    output::say(&format!(
+                        "warning: this user has created the tokens below, which still work, and may have kept copies; give \
+                         their programs new tokens, and end these with `tandem token revoke`\n{}",
+                        super::token::table(&reply.tokens)
+                    ));
+                }
+                reply
+            }
         };
         output::print(form, &reply, |_| "done".to_owned())
     })

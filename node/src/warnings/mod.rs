@@ -181,6 +181,17 @@ fn of_upgrade(core: &Core, node: &str) -> Option<Warning> {
     is_coming.then(|| Kind::Upgrade.of_node(node, message))
 }
 
+/// It names no token and no user, because viewers see it.
+fn of_leavers_tokens(core: &Core) -> Option<Warning> {
+    let now = core.utc();
+    let is_open = core
+        .store
+        .read(|replica, _| replica.0.tokens_of_leavers().any(|token| now < token.expires));
+    let message = "a removed user has created a token that still works, and may have kept a copy; find it with \
+        `tandem token list`, give its program a new one, and revoke it";
+    is_open.then(|| Kind::Token.of_cluster(message.to_owned()))
+}
+
 async fn judge_cluster(core: &Core, own: HostOutlook) -> Vec<Warning> {
     let awaits_confirmation = core.store.read(|replica, _| replica.0.awaits_confirmation());
     let hosts = gather::hosts(core);
@@ -196,6 +207,7 @@ async fn judge_cluster(core: &Core, own: HostOutlook) -> Vec<Warning> {
 
     let now_s = i64::try_from(core.utc().0 / 1_000).unwrap_or_default();
     let mut all = Vec::from_iter(ends::of_tokens(&gather::token_ends_s(core), now_s));
+    all.extend(of_leavers_tokens(core));
     if awaits_confirmation {
         let message = "the cluster was restored without its old data directory, so no credential works, no webhook \
             gets events and no recording expires; repeat the revocations, erasures and legal holds since the backup, and run `tandem cluster confirm-restore`";

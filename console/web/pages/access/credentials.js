@@ -230,6 +230,11 @@ export function Tokens() {
       cell: (token) => (token.expired ? badge(t.access.expired, "warn") : dateAndTime(token.expires_utc_ms)),
     },
     {
+      title: t.access.creator,
+      cell: (token) =>
+        token.creator_removed ? badge(t.access.creatorRemoved(token.creator), "warn") : token.creator || NONE,
+    },
+    {
       title: t.common.actions,
       kind: "actions",
       cell: ({ name, tenant }) =>

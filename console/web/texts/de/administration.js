@@ -145,6 +145,8 @@ export const access = {
   author: "Wer",
   call: "Aufruf",
   createToken: "Token erstellen",
+  creator: "Erstellt von",
+  creatorRemoved: (who) => `${who}, entfernt: Token ersetzen`,
   days: "Gültig (Tage)",
   endSessions: "Abmelden",
   endSessionsAbout: "Alle Sitzungen der Person enden binnen einer Sekunde. Sie kann sich wieder anmelden.",
@@ -164,7 +166,8 @@ export const access = {
   onlyOnce: "Kopieren Sie das Token jetzt. Es wird nicht noch einmal gezeigt.",
   passwordAndCode: "Passwort und Code",
   passwordHint: "Mindestens 12 Zeichen.",
-  removeAbout: "Die Sitzungen enden binnen einer Sekunde. Das Audit behält, was die Person getan hat.",
+  removeAbout:
+    "Die Sitzungen enden binnen einer Sekunde. Das Audit behält, was die Person getan hat. Von ihr erstellte Tokens gelten weiter: Ersetzen Sie die unter Tokens markierten.",
   removeCode: "Code entfernen",
   removeCodeAbout:
     "Die Person meldet sich dann nur mit ihrem Passwort an und kann Codes neu einrichten. Das hilft bei einem verlorenen Telefon.",

@@ -142,6 +142,8 @@ export const access = {
   author: "Who",
   call: "Call",
   createToken: "Create the token",
+  creator: "Created by",
+  /** @type {Text} */ creatorRemoved: (who) => `${who}, removed: replace this token`,
   days: "Valid for (days)",
   endSessions: "Sign out",
   endSessionsAbout: "All their sessions end within a second. They can sign in again.",
@@ -161,7 +163,8 @@ export const access = {
   onlyOnce: "Copy the token now. It is not shown again.",
   passwordAndCode: "Password and code",
   passwordHint: "At least 12 characters.",
-  removeAbout: "Their sessions end within a second. The audit keeps what they did.",
+  removeAbout:
+    "Their sessions end within a second. The audit keeps what they did. Tokens that they created still work: replace those that Tokens marks.",
   removeCode: "Remove the code",
   removeCodeAbout: "They then sign in with their password alone, and can set up codes anew. Use this for a lost phone.",
   revoke: "Revoke",

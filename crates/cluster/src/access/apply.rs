@@ -145,6 +145,9 @@ impl Machine {
             password: password.cloned().or_else(|| before.as_ref()?.password.clone()),
             second_factor: before.as_ref().and_then(|row| row.second_factor.clone()),
         };
+        if before.is_none() {
+            self.note_namesake(&user.author());
+        }
         if password.is_some() {
             self.wrong_codes.remove(&user.key());
         }
@@ -242,6 +245,7 @@ impl Machine {
         if let Some(token) = self.tokens.remove(&digest) {
             self.index.remove_token(token);
         }
+        self.token_creators.remove(&digest);
     }
 
     fn end_sessions(&mut self, holder: &Author, keep: Option<TokenDigest>) {

@@ -5,6 +5,7 @@
 
 mod apply;
 pub mod bounds;
+mod creators;
 mod grant;
 mod identities;
 mod later;
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{name::Name, time::UtcMillis};
 
 pub use self::{
+    creators::TokenCreator,
     grant::{Grant, Purview, Right, Role},
     identities::{FormerTenant, Hire},
     rejection::AccessRejection,

@@ -199,6 +199,11 @@ impl Machine {
         if matches!(command, Command::Supervise { .. }) {
             self.note_supervision_author(&origin.author);
         }
+        if let Command::Access(access) = command
+            && let AccessCommand::PutToken(token) = &**access
+        {
+            self.note_token_creator(token, &origin.author);
+        }
 
         let (verdict, things) = if let Command::Access(access) = command
             && let AccessCommand::Note(note) = &**access

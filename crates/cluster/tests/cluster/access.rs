@@ -24,7 +24,7 @@ use tandem_routing::{
     rules::Target,
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     time::{Millis, UtcMillis},
-    versions::{ACCESS_SINCE, IDENTITIES_SINCE},
+    versions::{ACCESS_SINCE, IDENTITIES_SINCE, SAFE_DEFAULTS_SINCE},
 };
 
 use crate::common::{Sim, TENANT, admission, name};
@@ -437,6 +437,54 @@ fn credentials_end_with_their_agent() {
     assert_eq!(credentials(&sim), 3);
     sim.queue(remove).unwrap();
     assert_eq!(credentials(&sim), 1);
+}
+
+fn create_token(sim: &mut Sim, author: Author, called: &str) -> Author {
+    let grant = Grant {
+        role: Role::Admin,
+        tenant: TENANT,
+        agent: None,
+        rights: [].into(),
+        purview: None,
+        stays_in_default: false,
+    };
+    let holder = Author { tenant: TENANT, proof: Proof::Token, name: called.to_owned() };
+    let token = Token {
+        digest: TokenDigest::of(called),
+        holder: holder.clone(),
+        grant,
+        expires: UtcMillis(u64::MAX),
+    };
+    sim.propose(1, by(author, AccessCommand::PutToken(token))).unwrap();
+    holder
+}
+
+// Goal: the tokens that a removed user has created, also by way of another token, go on and can be found until they are
+// revoked. A later user of that name hides none of them. Under the older machine version nothing is noted.
+#[test]
+fn a_removed_users_tokens_are_found() {
+    for (version, found) in [(SAFE_DEFAULTS_SINCE - 1, 0), (SAFE_DEFAULTS_SINCE, 2)] {
+        let mut sim = Sim::of_version(version);
+        put_user(&mut sim, TENANT, Role::Admin);
+        let deploy = create_token(&mut sim, ada(TENANT), "deploy");
+        create_token(&mut sim, deploy, "crm");
+        assert_eq!(sim.machine.tokens_created_by(&ada(TENANT)).count(), found);
+        assert_eq!(sim.machine.tokens_of_leavers().count(), 0);
+
+        sim.propose(1, AccessCommand::RemoveUser((TENANT, "ada".to_owned())).into()).unwrap();
+        assert_eq!(sim.machine.tokens().len(), 2);
+        assert_eq!(sim.machine.tokens_of_leavers().count(), found);
+
+        put_user(&mut sim, TENANT, Role::Admin);
+        create_token(&mut sim, ada(TENANT), "hall");
+        assert_eq!(sim.reloaded().tokens_of_leavers().count(), found);
+
+        for token in ["deploy", "crm"] {
+            let revoke = AccessCommand::RevokeToken { tenant: TENANT, name: name(token) };
+            sim.propose(1, revoke.into()).unwrap();
+        }
+        assert_eq!(sim.machine.tokens_of_leavers().count(), 0);
+    }
 }
 
 // Goal: a removed tenant's name is kept for its bill.

@@ -200,6 +200,7 @@ pub enum TableTag {
     /// Rows of a lone site's copy, never of the cluster's state.
     TimeOff = 146,
     SupervisionAuthor = 147,
+    TokenCreator = 148,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -23,6 +23,27 @@ const USUAL_LIFE_MS: u64 = 365 * DAY_MS;
 /// At the limit: refused.
 const TOKEN_LIFE_MS_MAX: u64 = 3_650 * DAY_MS;
 
+impl Api {
+    pub(super) fn show_token(
+        &self,
+        machine: &Machine,
+        token: &Token,
+        now: UtcMillis,
+    ) -> api::Token {
+        let creator = machine.creator_of(token);
+        let seen = creator.map(|row| row.author.seen_from(self.caller.limit()).to_string());
+        api::Token {
+            name: token.holder.name.clone(),
+            tenant: tenant_text(machine, token.holder.tenant),
+            grant: show_grant(&token.grant),
+            expires_utc_ms: token.expires.0,
+            expired: token.expires <= now,
+            creator: seen.unwrap_or_default(),
+            creator_removed: creator.is_some_and(|row| machine.has_left(row)),
+        }
+    }
+}
+
 #[tonic::async_trait]
 impl Tokens for Api {
     async fn list(
@@ -38,17 +59,10 @@ impl Tokens for Api {
                     machine.queue().tenants().iter().map(|row| row.id).chain([TenantId::DEFAULT]),
                 );
             }
-            let show = |token: &Token| api::Token {
-                name: token.holder.name.clone(),
-                tenant: tenant_text(machine, token.holder.tenant),
-                grant: show_grant(&token.grant),
-                expires_utc_ms: token.expires.0,
-                expired: token.expires <= now,
-            };
             tenants
                 .into_iter()
                 .flat_map(|tenant| machine.tokens_by(tenant, Proof::Token))
-                .map(show)
+                .map(|token| self.show_token(machine, token, now))
                 .collect()
         };
         let (as_of, tokens) = self.read(asked.consistency, all).await?;

@@ -2,7 +2,7 @@
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use tandem_cluster::{
-    access::{AccessCommand, Proof, Role, SecretKind, Token, TokenDigest, User, UserKey},
+    access::{AccessCommand, Author, Proof, Role, SecretKind, Token, TokenDigest, User, UserKey},
     ids::TenantId,
     seal::Sealed,
 };
@@ -142,13 +142,23 @@ impl Users for Api {
             asked.idempotency_key,
         )
         .await?;
-        Ok(Response::new(api::UserChangedReply { has_password }))
+        Ok(Response::new(api::UserChangedReply { has_password, tokens: Vec::new() }))
     }
 
     async fn remove(&self, request: Request<api::UserRequest>) -> Changed {
         let asked = request.into_inner();
         let user = self.user_key(&asked.tenant, &asked.name).await?;
-        self.change_user(AccessCommand::RemoveUser(user), asked.idempotency_key).await
+        // The reply must not miss a token that was just created at another node.
+        self.catch_up().await?;
+        let author = Author { tenant: user.0, proof: Proof::Password, name: user.1.clone() };
+        self.propose(AccessCommand::RemoveUser(user).into(), asked.idempotency_key).await?;
+        let core = self.core()?;
+        let now = core.utc();
+        let tokens: Vec<api::Token> = core.view(|replica, _| {
+            let working = replica.0.tokens_created_by(&author).filter(|token| now < token.expires);
+            working.map(|token| self.show_token(&replica.0, token, now)).collect()
+        });
+        Ok(Response::new(api::UserChangedReply { has_password: false, tokens }))
     }
 
     async fn set_password(&self, request: Request<api::SetPasswordRequest>) -> Changed {

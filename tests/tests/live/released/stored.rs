@@ -20,7 +20,7 @@ use super::{
 use crate::support::programs;
 
 /// The tables that need no row in the state of any sample.
-const EMPTY: [&str; 21] = [
+const EMPTY: [&str; 22] = [
     // These are in the history or the journal, and the readings show them.
     "Feed",
     "Audit",
@@ -46,6 +46,7 @@ const EMPTY: [&str; 21] = [
     "CountedEnds",
     "TimeOff",
     "SupervisionAuthor",
+    "TokenCreator",
 ];
 
 /// `cluster inspect` finds what the released program found, its digest included, and each table has as many rows.

@@ -1,7 +1,7 @@
 //! Samples of the raise that keeps changes out, and of the rows and refusals that came with the safe defaults.
 
 use tandem_cluster::{
-    access::{AccessRejection, Author, Proof},
+    access::{AccessRejection, Author, Proof, TokenCreator, TokenDigest},
     calls::leg::{DialogRecord, DialogStage},
     command::{self, Command, LegFact, Report},
     ids::{ContactId, LegEpoch, LegId, Ordinal},
@@ -38,7 +38,8 @@ fn an_unacknowledged_dialog_has_its_encoding() {
     keep(&mut Samples::read("unacknowledged-since-30.hex"), "command", [report]);
 }
 
-// Goal: who has asked for a supervisor, and the refusals of the safe defaults, are read and written as they always were.
+// Goal: who has asked for a supervisor or created a token, and the refusals of the safe defaults, are read and written as
+// they always were.
 #[test]
 fn the_guards_have_their_encodings() {
     let mut samples = Samples::read("guards-since-30.hex");
@@ -48,6 +49,13 @@ fn the_guards_have_their_encodings() {
         tenant: TENANT,
         author: Author { tenant: TENANT, name: "ada".to_owned(), proof: Proof::Password },
     };
+    let creator = TokenCreator {
+        token: TokenDigest([7; 32]),
+        tenant: TENANT,
+        author: row.author.clone(),
+        has_namesake: true,
+    };
+    keep(&mut samples, "creator", [creator]);
     keep(&mut samples, "row", [row]);
     keep(&mut samples, "access", [AccessRejection::ShownNumberMustBeGiven("+4420".to_owned())]);
     let (queue, holder) = (name("sales"), "user sue".to_owned());
