@@ -65,7 +65,7 @@ impl CountedEnds {
         }
         let left = sums.abandoned + sums.ended_waiting + sums.turned_away + sums.overflowed_out;
         if sums.handled > 0 {
-            // A consultation always ends as handled, and a conversation may not. So this order leaves no entry behind.
+            // A conversation may also end by a requeue, so the consultation's entry goes first.
             if self.remove(&Counted::Consultation(queue.clone())) || self.remove(&conversation) {
                 sums.handled -= 1;
             }
@@ -190,8 +190,21 @@ impl Machine {
             |id: &ContactId| !self.queue.contacts().contains(id) && !self.contests.contains(id);
         let noted = self.counted_ends.iter().map(|row| row.contact);
         for contact in noted.filter(is_over).collect::<Vec<_>>() {
+            self.count_colleagues_conversations(contact);
             self.counted_ends.remove(&contact);
             self.queue.stop_withholding(contact);
+        }
+    }
+
+    /// A consultation has no second end if its colleague has got the call, and lost it again. That conversation and the
+    /// caller's wait behind it were counted, so they need an offer and an answer of their own.
+    fn count_colleagues_conversations(&mut self, contact: ContactId) {
+        let Some(row) = self.counted_ends.get(&contact).cloned() else { return };
+        for entry in &row.counted {
+            if let Counted::Consultation(queue) = entry {
+                let begun = QueueInterval { offered: 1, answered: 1, ..QueueInterval::default() };
+                self.count_now(&Figure::new(row.tenant, queue, Sums::Queue(begun)));
+            }
         }
     }
 }

@@ -15,7 +15,7 @@ use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
     entity::{AgentInterval, QueueInterval, SiteInterval},
     limits::INTERVAL_MS,
-    settings::Kind,
+    settings::{Kind, Value},
     time::{ClusterTime, Millis},
 };
 
@@ -211,10 +211,12 @@ fn an_outcome_between_two_tries() {
     assert_eq!((sums.offered, sums.abandoned + sums.ended_waiting), (1, 1));
 }
 
-// Goal: a consultation that the cluster has ended before it noticed the cut counts once, and so does its call.
-#[test]
-fn a_consultation_that_ends_twice() {
+/// The cluster ends cy's consultation with this queue before it notices the cut. Also returns the legs of the caller, and
+/// of bob who has answered it.
+fn consultation_ended_at_the_cut(queue: &str) -> (Sim, Lone, [LegId; 2]) {
     let mut sim = center();
+    set(&mut sim, Kind::Queue, "help", "strategy", "longest-idle");
+    set(&mut sim, Kind::Agent, "bob", "queues", Value::List(vec![queue.into()]));
     log_out(&mut sim, &["amy", "bob"]);
     let caller = sim.call(3);
     sim.answer("cy").unwrap();
@@ -223,15 +225,39 @@ fn a_consultation_that_ends_twice() {
     sim.bind(3, "bob", Transport::Udp).unwrap();
     let as_state = Readiness::Ready;
     sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
-    let ask = AgentRequest::Consult(Target::Queue(name("sales")));
+    let ask = AgentRequest::Consult(Target::Queue(name(queue)));
     sim.propose(1, Command::Converse { contact: sim.leg(caller).contact, ask }).unwrap();
     let colleague = sim.machine.legs().iter().next_back().unwrap().id;
     sim.answer("bob").unwrap();
-    let mut lone = Lone::begin(&sim, 3);
+    let lone = Lone::begin(&sim, 3);
     hang_up(&mut sim, colleague);
     sim.lose(3, 1);
+    (sim, lone, [caller, colleague])
+}
+
+// Goal: a consultation that the cluster has ended before it noticed the cut counts once, and so does its call.
+#[test]
+fn a_consultation_that_ends_twice() {
+    let (mut sim, mut lone, [caller, _]) = consultation_ended_at_the_cut("sales");
     lone.hears_bye(caller);
     come_back(lone, &mut sim);
     let sums = counted(&sim.machine);
     assert_eq!((sums.offered, sums.answered, sums.handled), (2, 2, 2));
+}
+
+// Goal: the figures add up when that colleague gets the call at the site, and loses it.
+#[test]
+fn a_colleague_loses_the_call_at_the_site() {
+    let (mut sim, mut lone, [caller, colleague]) = consultation_ended_at_the_cut("help");
+    hear_alone(&mut lone, caller);
+    let contact = sim.leg(caller).contact;
+    lone.decide(Command::Converse { contact, ask: AgentRequest::Complete });
+    let epoch = lone.copy.legs().get(&colleague).unwrap().epoch;
+    lone.decide(Command::LegEnded(LegFact { leg: colleague, epoch, fact: LegEnd::Failed }));
+    lone.hears_bye(caller);
+    come_back(lone, &mut sim);
+    let queues = sim.machine.queue();
+    let sums = queues.counted_lately(queues.queue_named(TENANT, &name("help")).unwrap().id);
+    assert_eq!((sums.handled, sums.requeued, sums.abandoned), (1, 1, 1));
+    assert_eq!((sums.offered, sums.answered), (2, 2));
 }
