@@ -221,8 +221,14 @@ fn offers_to_others(world: &World, machine: &Machine, events: &[Event]) -> Vec<S
     let callers = offered
         .flat_map(|contact| machine.legs_of(contact))
         .filter(|leg| leg.role == LegRole::Caller);
+    // A cluster that has just got its majority back cannot know yet which nodes have gone alone meanwhile.
+    let is_unnoticed = |leg: &Leg| {
+        !machine.is_alone()
+            && machine.is_current_epoch(leg.owner)
+            && world.lone(leg.owner.node.0).is_some()
+    };
     callers
-        .filter(|leg| other_sides_socket(world, leg).is_some())
+        .filter(|leg| !is_unnoticed(leg) && other_sides_socket(world, leg).is_some())
         .map(|leg| {
             format!("I1: {} is offered, and its caller talks to the other side", leg.contact)
         })
