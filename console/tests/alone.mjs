@@ -15,7 +15,7 @@ const REFUSAL = "this site serves alone";
 
 const alone = { since_utc_ms: SINCE_MS, is_linked: false, unmerged_contacts: 3 };
 /** What the nodes say now. */
-const now = { alone, cut_off: false, away_sites: [] };
+const now = { alone, cut_off: false, away_sites: [], attention: [], all_trunks_fail: false };
 const asked = [];
 
 const zeros = (names) => Object.fromEntries(names.split(" ").map((name) => [name, 0]));
