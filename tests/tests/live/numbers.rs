@@ -132,12 +132,12 @@ async fn a_plan_checks_the_areas_of_changes() {
     center.tandem(&load);
     let lists = center.tandem(&["callers", "list"])["lists"].clone();
 
-    fs::write(&file, "4155550143,2026-12-02,A\n").unwrap();
+    fs::write(&file, "4155550143,2026-12-02T10:15:00,A\n").unwrap();
     for words in [&plan[..], &load[..]] {
         let (_, said) = center.refused(words);
         assert!(said.contains("begin with +1415"), "{said}");
     }
-    fs::write(&file, "2025550143,2026-12-02,A\n").unwrap();
+    fs::write(&file, "2025550143,2026-12-02T10:15:00,A\n").unwrap();
     center.tandem(&plan);
     assert_eq!(center.tandem(&["callers", "list"])["lists"], lists);
     center.close().await;
