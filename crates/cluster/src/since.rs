@@ -207,7 +207,7 @@ impl Command {
                 | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
                 HistoryCommand::ReportRefused(_) => REFUSALS_SINCE,
                 HistoryCommand::ReportQuality(_) => LINES_SINCE,
-                HistoryCommand::ReportForgotten(_) => SAFE_DEFAULTS_SINCE,
+                HistoryCommand::ReportForgotten(_) | HistoryCommand::ReportErasedAfter { .. } => SAFE_DEFAULTS_SINCE,
                 HistoryCommand::GiveOutcome { .. } | HistoryCommand::TellErased { .. } => {
                     INTEGRATIONS_SINCE
                 }

@@ -531,6 +531,7 @@ fn can_be_merged(command: &Command) -> bool {
             HistoryCommand::SetOutcome { .. } | HistoryCommand::GiveOutcome { .. } => true,
             HistoryCommand::EraseCaller { .. }
             | HistoryCommand::ReportErased(_)
+            | HistoryCommand::ReportErasedAfter { .. }
             | HistoryCommand::ReportForgotten(_)
             | HistoryCommand::TellErased { .. }
             | HistoryCommand::ReportQuality(_)

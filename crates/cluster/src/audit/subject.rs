@@ -337,6 +337,7 @@ impl Machine {
                     (*tenant, named("erasure", self.queue.counters().ordinal.0, []))
                 }
                 HistoryCommand::ReportErased(_)
+                | HistoryCommand::ReportErasedAfter { .. }
                 | HistoryCommand::ReportForgotten(_)
                 | HistoryCommand::TellErased { .. }
                 | HistoryCommand::ReportQuality(_)

@@ -1,15 +1,20 @@
 //! Which [erasures](super::erasure) one node must carry out now.
 //!
 //! Each step of a merge may bring more of an erased caller, so the state then forgets all reports. But a report that was made
-//! before a step may reach the log behind it, and the state takes it for a new one. So a node goes by the merges that it has
-//! seen itself too.
+//! before a step may reach the log behind it. So a report names the merges that its node has seen, and counts only if they are
+//! the latest. Before machine version 30 every report counts, and a node repeats the erasure from its own memory.
 //!
 //! A merge may also bring a call of that caller which still runs, and one may arrive while the erasure is on its way to the log.
 //! Its record and its recording are written only at its end, so the erasure waits for that.
 
 use std::collections::BTreeMap;
 
-use super::erasure::{Erasure, Round};
+use tandem_routing::versions::SAFE_DEFAULTS_SINCE;
+
+use super::{
+    HistoryCommand,
+    erasure::{Erasure, Round},
+};
 use crate::{
     alone::Merged,
     ids::{NodeId, Ordinal},
@@ -85,6 +90,33 @@ impl Agenda {
     pub fn is_overtaken(&self, machine: &Machine) -> bool {
         self.merges != merges_of(machine)
     }
+
+    /// How far each site's latest merge had come at the last look.
+    #[must_use]
+    pub fn merges(&self) -> &[Merged] {
+        &self.merges
+    }
+
+    /// The report of a round that this node has carried out since it first saw these [merges](Self::merges).
+    #[must_use]
+    pub fn report(&self, machine: &Machine, erasure: Ordinal, round: Round) -> HistoryCommand {
+        match round {
+            Round::Caller if reports_name_merges(machine) => {
+                HistoryCommand::ReportErasedAfter { erasure, merges: self.merges.clone() }
+            }
+            Round::Caller => HistoryCommand::ReportErased(erasure),
+            Round::OwnRow => HistoryCommand::ReportForgotten(erasure),
+        }
+    }
+}
+
+/// True when the report of a node that had seen these merges counts.
+pub(super) fn is_report_current(machine: &Machine, seen: &[Merged]) -> bool {
+    !reports_name_merges(machine) || merges_of(machine) == seen
+}
+
+fn reports_name_merges(machine: &Machine) -> bool {
+    machine.header().machine_version >= SAFE_DEFAULTS_SINCE
 }
 
 fn merges_of(machine: &Machine) -> Vec<Merged> {

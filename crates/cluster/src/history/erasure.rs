@@ -14,7 +14,7 @@ use tandem_routing::{
     name::CallerNumber, table::Table, time::ClusterTime, versions::SAFE_DEFAULTS_SINCE,
 };
 
-use super::{EndedContact, HistoryCommand};
+use super::EndedContact;
 use crate::{
     calls::{
         conversation::{Conversation, Stage},
@@ -52,16 +52,6 @@ pub enum Round {
     Caller,
     /// The number that the erasure itself has held is gone from their files.
     OwnRow,
-}
-
-impl Round {
-    #[must_use]
-    pub const fn report(self, erasure: Ordinal) -> HistoryCommand {
-        match self {
-            Self::Caller => HistoryCommand::ReportErased(erasure),
-            Self::OwnRow => HistoryCommand::ReportForgotten(erasure),
-        }
-    }
 }
 
 impl Erasure {

@@ -31,6 +31,7 @@ use self::{
     record::{Record, Teams},
 };
 use crate::{
+    alone::Merged,
     command::{self, Reply},
     feed::What,
     figures::refusals::Tally,
@@ -53,7 +54,8 @@ pub enum HistoryCommand {
     SetOutcome { outcome: Outcome, ended: Option<ClusterTime> },
     /// Erases what is stored about a caller, under each spelling of their number. The first is as it was asked for.
     EraseCaller { tenant: TenantId, spellings: Vec<CallerNumber> },
-    /// The proposer's history no longer has what this erasure is about.
+    /// The proposer's history no longer has what this erasure is about. From machine version 30 on, it counts only where no
+    /// site has merged.
     ReportErased(Ordinal),
     /// All tallies of refused calls that the proposer does not know to be counted.
     ReportRefused(Vec<Tally>),
@@ -65,6 +67,8 @@ pub enum HistoryCommand {
     ReportQuality(LineQuality),
     /// The proposer's files no longer have the number that this erasure's own row has held.
     ReportForgotten(Ordinal),
+    /// The same as [`Self::ReportErased`], with how far each site's latest merge had come when the proposer erased.
+    ReportErasedAfter { erasure: Ordinal, merges: Vec<Merged> },
 }
 
 impl Machine {
@@ -92,7 +96,10 @@ impl Machine {
                 self.erase_caller(*tenant, spellings)?
             }
             HistoryCommand::ReportErased(erasure) => {
-                self.report_erased(proposer, *erasure, Round::Caller);
+                self.report_erased_after(proposer, *erasure, &[]);
+            }
+            HistoryCommand::ReportErasedAfter { erasure, merges } => {
+                self.report_erased_after(proposer, *erasure, merges);
             }
             HistoryCommand::ReportForgotten(erasure) => {
                 self.report_erased(proposer, *erasure, Round::OwnRow);
@@ -101,6 +108,13 @@ impl Machine {
             HistoryCommand::ReportQuality(report) => self.report_quality(report),
         }
         Ok(Reply::Done)
+    }
+
+    /// A node whose report does not count stays behind, so it erases again, also after a crash.
+    fn report_erased_after(&mut self, node: NodeId, erasure: Ordinal, merges: &[Merged]) {
+        if agenda::is_report_current(self, merges) {
+            self.report_erased(node, erasure, Round::Caller);
+        }
     }
 }
 

@@ -58,7 +58,7 @@ pub(super) async fn run(
             .filter(|row| row.done_at.contains(&own) && replica.0.is_round_over(row));
         over.map(|row| (row.id, row.round())).collect()
     });
-    old_entries.follow_arrivals(core).await;
+    old_entries.follow_arrivals(core, agenda.merges()).await;
     due.retain(|erasure| !old_entries.has(erasure));
     for erasure in due.extract_if(.., |erasure| erasure.round() == Round::OwnRow) {
         old_entries.add(core, &erasure);
@@ -84,7 +84,8 @@ pub(super) async fn run(
         if core.alone.is_serving() || store.read(|replica, _| agenda.is_overtaken(&replica.0)) {
             break;
         }
-        let report = core.propose(round.report(erasure).into(), REPORT_WITHIN).await;
+        let command = store.read(|replica, _| agenda.report(&replica.0, erasure, round));
+        let report = core.propose(command.into(), REPORT_WITHIN).await;
         if !matches!(report, Ok(Ok(_))) {
             tracing::debug!(?report, "an erasure is done here, and could not be reported yet");
             break;

@@ -11,15 +11,16 @@ use std::{
 use memchr::memmem;
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_cluster::{
+    alone::Merged,
     history::erasure::{Erasure, Round},
     ids::Ordinal,
 };
 use tandem_raft_store::{Row, StoreError, rewriting::KeySpan};
-use tandem_routing::{name::CallerNumber, time::ClusterTime};
+use tandem_routing::name::CallerNumber;
 use tokio::time::Instant;
 
 use super::{
-    history, read_aside,
+    read_aside,
     snapshots::{Metrics, index, is_needed_before},
 };
 use crate::cluster::consensus::Core;
@@ -41,8 +42,8 @@ pub(super) struct OldEntries {
     deleted: BTreeSet<KeySpan>,
     /// Their numbers. Files may have those in rows that have expired, which no reading finds.
     spellings: BTreeSet<CallerNumber>,
-    /// The end of the last merge, and the count of snapshots that were installed.
-    arrivals: (Option<ClusterTime>, u64),
+    /// The merges that the reports will name, and the count of snapshots that were installed.
+    arrivals: (Vec<Merged>, u64),
     began: Option<Instant>,
     next: Option<Instant>,
     /// True when the last cut was for first rounds alone. Their second rounds need not wait for the pause.
@@ -51,12 +52,11 @@ pub(super) struct OldEntries {
 
 impl OldEntries {
     /// A merge or a snapshot may have brought more of a caller, so the erasures that wait here are then carried out again.
-    pub(super) async fn follow_arrivals(&mut self, core: &Core) {
-        let merged = core
-            .store
-            .read(|replica, _| history::merges(&replica.0).map(|(_, time)| *time.end()).max());
-        let arrivals = (merged, *core.installed.lock().await);
-        if std::mem::replace(&mut self.arrivals, arrivals) != arrivals {
+    pub(super) async fn follow_arrivals(&mut self, core: &Core, merges: &[Merged]) {
+        let installed = *core.installed.lock().await;
+        let arrivals = (merges.to_vec(), installed);
+        if self.arrivals != arrivals {
+            self.arrivals = arrivals;
             self.waiting.clear();
         }
     }

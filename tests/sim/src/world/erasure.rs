@@ -316,7 +316,8 @@ impl World {
             return Some(());
         }
         let mut due = eraser.agenda.look(machine, NodeId(node));
-        eraser.reports = due.iter().map(|erasure| erasure.round().report(erasure.id)).collect();
+        let report = |erasure: &Erasure| eraser.agenda.report(machine, erasure.id, erasure.round());
+        eraser.reports = due.iter().map(report).collect();
         due.retain(|erasure| erasure.round() == Round::Caller);
         if !due.is_empty() {
             erase(rows, machine, &due);

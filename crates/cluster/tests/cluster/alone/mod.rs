@@ -400,11 +400,43 @@ fn estimates_go_on_at_a_lone_site() {
     assert_eq!(counted(&sim.machine).handled, 1);
 }
 
-// Goal: a node carries an erasure out again when its report reaches the log behind a merge that it had not seen, also if
-// the state has dropped the number by then. Once is enough.
+// Goal: a report that reaches the log behind a merge which its node had not seen does not count, also if it was made before
+// the raise. So the node erases again, even if it has crashed meanwhile.
+#[test]
+fn a_report_from_before_a_merge_does_not_count() {
+    let mut sim = center();
+    let lone = Lone::begin(&sim, 3);
+    sim.lose(3, 1);
+    let spellings = vec![CallerNumber::new("+441632960555")];
+    sim.propose(1, HistoryCommand::EraseCaller { tenant: TENANT, spellings }.into()).unwrap();
+    let mut agenda = Agenda::default();
+    let erasure = agenda.look(&sim.machine, NodeId(1)).remove(0);
+    let late = agenda.report(&sim.machine, erasure.id, Round::Caller);
+    let all_report = |sim: &mut Sim, report: &HistoryCommand| {
+        for node in 1..=3 {
+            sim.propose(node, report.clone().into()).unwrap();
+        }
+    };
+
+    lone.register(&mut sim);
+    lone.merge(&mut sim);
+    all_report(&mut sim, &late);
+    all_report(&mut sim, &HistoryCommand::ReportErased(erasure.id));
+    let mut restarted = Agenda::default();
+    assert_eq!(restarted.look(&sim.machine, NodeId(1)), std::slice::from_ref(&erasure));
+
+    let current = restarted.report(&sim.machine, erasure.id, Round::Caller);
+    all_report(&mut sim, &current);
+    assert_eq!(sim.machine.erasures().get(&erasure.id).unwrap().round(), Round::OwnRow);
+}
+
+// Goal: under machine version 29, a node carries an erasure out again when its report reaches the log behind a merge that
+// it had not seen, although the state has dropped the erasure by then. Once is enough.
 #[test]
 fn a_merge_overtakes_the_report_of_an_erasure() {
-    let mut sim = center();
+    let mut sim = Sim::of_version(29);
+    sim.queue(QueueCommand::SetWall { utc: UTC }).unwrap();
+    when_cut_off(&mut sim, "nyc", "serve");
     let lone = Lone::begin(&sim, 3);
     sim.lose(3, 1);
     let spellings = vec![CallerNumber::new("+441632960555")];
@@ -414,18 +446,19 @@ fn a_merge_overtakes_the_report_of_an_erasure() {
     let [erasure] = &agenda.look(&sim.machine, NodeId(1))[..] else { panic!("one is due") };
     agenda.note_done(erasure);
     assert!(!agenda.is_overtaken(&sim.machine));
+    let late = agenda.report(&sim.machine, erasure.id, Round::Caller);
 
     lone.register(&mut sim);
     lone.merge(&mut sim);
     assert!(agenda.is_overtaken(&sim.machine));
     for node in 1..=3 {
-        sim.propose(node, HistoryCommand::ReportErased(erasure.id).into()).unwrap();
+        sim.propose(node, late.clone().into()).unwrap();
     }
-    let [again, own_row] = &agenda.look(&sim.machine, NodeId(1))[..] else { panic!("two are due") };
+    assert!(sim.machine.erasures().is_empty());
+    let [again] = &agenda.look(&sim.machine, NodeId(1))[..] else { panic!("one is due again") };
     assert_eq!(again.spellings, spellings);
-    assert_eq!(own_row.round(), Round::OwnRow);
     agenda.note_done(again);
-    assert_eq!(agenda.look(&sim.machine, NodeId(1)), std::slice::from_ref(own_row));
+    assert_eq!(agenda.look(&sim.machine, NodeId(1)), []);
 }
 
 // Goal: an erasure waits for a call that has begun before it, because that call's record is written only at its end.

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 
 use tandem_cluster::{
+    alone::Merged,
     command::{Batch, Command},
     figures::{
         NumberInterval, OpenQuarter,
@@ -97,13 +98,25 @@ fn check_block<T: block::Sums + Clone + Debug>(label: &str, subject: Subject, su
     });
 }
 
-// Goal: the report of an erasure's second round is read and written as it always was, and waits for its version.
+// Goal: the reports of an erasure's two rounds are read and written as they always were, and wait for their version.
 #[test]
-fn the_second_round_keeps_its_encoding() {
-    let report = Command::from(HistoryCommand::ReportForgotten(Ordinal(9)));
-    assert_eq!(report.since(), 30);
+fn the_reports_of_an_erasure_keep_their_encoding() {
+    let merged = Merged {
+        stint: Ordinal(1),
+        facts: 2,
+        contacts: 3,
+        tries: 4,
+        known_below: Ordinal(5),
+        began: ClusterTime(6),
+        at: ClusterTime(7),
+    };
+    let reports: [Command; 2] = [
+        HistoryCommand::ReportForgotten(Ordinal(9)).into(),
+        HistoryCommand::ReportErasedAfter { erasure: Ordinal(9), merges: vec![merged] }.into(),
+    ];
+    assert!(reports.iter().all(|report| report.since() == 30));
     let mut samples = Samples::read("erasure-since-30.hex");
-    super::conversations::keep(&mut samples, "command", [report]);
+    super::conversations::keep(&mut samples, "command", reports);
 }
 
 // Goal: these commands, rows and rows of the history are read and written as they always were.
