@@ -2,7 +2,8 @@
 
 use tandem_cluster::{
     calls::conversation::{AgentRequest, Target},
-    command::Command,
+    command::{Command, LegEnd},
+    history::HistoryCommand,
     ids::ContactId,
     recording::monitoring::{Consent, Mode, SupervisorRequest},
     view::Goal,
@@ -16,7 +17,7 @@ use tandem_routing::{
 use crate::{
     alone::{record_untold, set},
     callbacks::outbound_trunk,
-    common::{Sim, answered, name},
+    common::{Sim, TENANT, answered, name},
     conversations::{ask, talking},
 };
 
@@ -160,5 +161,29 @@ fn never_pauses_a_recording() {
     for (record, is_recorded) in [("never", false), ("continue", true)] {
         set(&mut sim, Kind::Queue, "sales", "record", record);
         assert_eq!(is_captured(&sim, contact), is_recorded, "{record}");
+    }
+}
+
+// Goal: an ended recording whose copies are not confirmed yet loses its caller's number when that caller is erased.
+#[test]
+fn an_ended_recording_forgets_an_erased_caller() {
+    let mut sim = Sim::center();
+    record_untold(&mut sim);
+    let contact = talking(&mut sim);
+    let leg = sim.machine.legs_of(contact).next().unwrap().id;
+    sim.propose(1, Command::LegEnded(sim.fact(leg, LegEnd::PeerHungUp))).unwrap();
+    let recorded = |sim: &Sim| sim.machine.recordings().get(&contact).unwrap().about.caller.clone();
+    let caller = recorded(&sim);
+    assert!(!caller.is_withheld());
+
+    let other = CallerNumber::new("+441632960555");
+    for (erased, left) in [(other, caller.clone()), (caller, CallerNumber::default())] {
+        let erase = HistoryCommand::EraseCaller { tenant: TENANT, spellings: vec![erased] };
+        sim.propose(1, erase.into()).unwrap();
+        let id = sim.machine.erasures().iter().map(|row| row.id).max().unwrap();
+        for node in 1..=3 {
+            sim.propose(node, HistoryCommand::ReportErased(id).into()).unwrap();
+        }
+        assert_eq!(recorded(&sim), left);
     }
 }

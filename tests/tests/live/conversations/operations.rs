@@ -163,6 +163,9 @@ async fn every_operation(center: &Center, by: By) {
     hear("outside rings", &[(caller, Music), (bob, Nobody), (outsider, Nobody)]).await;
     outsider.answers().await;
     talk("transfer outside", caller, outsider, &[amy, bob]).await;
+    // The contact is over, but the call is not, so its caller cannot be erased yet.
+    let (_, refusal) = center.refused(&["contact", "erase", &caller.name, "--yes"]);
+    assert!(refusal.contains("still talks with the outside party"), "{refusal}");
     team.end(center).await;
     hear("the end", &[(outsider, NoCall)]).await;
 }
