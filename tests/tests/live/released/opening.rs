@@ -1,5 +1,6 @@
-//! Today's program runs a cluster on the samples of the first and of the newest release. Their callers' and agents' phones
-//! are gone. These tests need the samples' addresses, so they run one at a time.
+//! Today's program runs a cluster on the samples of the first and of the newest release, and restores every release's
+//! backup. Their callers' and agents' phones are gone. These tests need the samples' addresses,
+//! so they run one at a time.
 
 use std::{fs, net::SocketAddr, path::Path};
 
@@ -231,8 +232,19 @@ async fn backup_and_exports_of_the_newest_release_are_taken_in() {
     backup_and_exports_are_taken_in(Release::newest()).await;
 }
 
-async fn backup_and_exports_are_taken_in(release: Release) {
-    let mut lab = unpacked(&release).await;
+// Goal: the backup of each release between those two begins a new cluster too.
+#[tokio::test(flavor = "multi_thread")]
+async fn backups_of_the_releases_between_are_restored() {
+    let all = Release::all();
+    for release in &all[1..all.len() - 1] {
+        println!("format {}", release.number);
+        restored(release).await.end();
+    }
+}
+
+/// A new cluster on a release's backup, which shows what the released program showed after its own restore.
+async fn restored(release: &Release) -> Lab {
+    let mut lab = unpacked(release).await;
     reading::restore(&mut lab).await;
     finish_upgrade(&lab).await;
     let status = || json(&lab, &[0], &["cluster", "status"]).to_string();
@@ -241,7 +253,12 @@ async fn backup_and_exports_are_taken_in(release: Release) {
     json(&lab, &[0], &["cluster", "confirm-restore"]);
     let written = recorded(&release.file("backup.json"));
     assert_eq!(differences("", &written["readings"], &reading::all(&lab)), [""; 0]);
-    has_the_history(&lab, 0, &release);
+    has_the_history(&lab, 0, release);
+    lab
+}
+
+async fn backup_and_exports_are_taken_in(release: Release) {
+    let lab = restored(&release).await;
     fits(&lab, &release);
 
     // The exported trunk's host is among the samples' addresses, so this test keeps them until its end.
