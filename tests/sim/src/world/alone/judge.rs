@@ -20,12 +20,17 @@ use tandem_routing::{
 use super::tables;
 use crate::{
     judge::figures::Figures,
-    world::{World, checks, conversations, relay_of, text::Sdp, ua::State, visits},
+    world::{
+        LEASE, LEASE_MARGIN, World, checks, conversations, relay_of, text::Sdp, ua::State, visits,
+    },
 };
 
 /// For how long a side may go on offering a caller whose audio has left it, in ms. It takes a relay two seconds to say so,
 /// and a node may stand still meanwhile.
 const NOTICED_WITHIN_MS: u64 = 20_000;
+/// For how long a majority that can decide again may take a lone node for its own, in ms. A new leader gives every node a
+/// full lease. It may also have to wait for three proposals, 2 s each: its own registration, its earlier work, and the loss.
+const LOST_WITHIN_MS: u64 = LEASE + LEASE_MARGIN + 3 * 2_000;
 
 /// An entry of a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +69,8 @@ pub struct Judge {
     counted: BTreeSet<ContactId>,
     /// When the caller with this Call-ID was last told to send audio to this socket.
     pointed: BTreeMap<(String, SocketAddr), u64>,
+    /// When the cluster last could not [decide](can_decide).
+    stalled_at: u64,
 }
 
 impl Judge {
@@ -106,7 +113,18 @@ impl Judge {
     }
 }
 
+/// True while a majority has elected its leader, and nothing delays the log.
+fn can_decide(world: &World) -> bool {
+    let has_leader = world.consensus.as_ref().is_none_or(|consensus| {
+        consensus.group.is_settled() && world.leader().is_some_and(|node| world.has_quorum(node))
+    });
+    world.quorum && has_leader && world.log_slow == 0
+}
+
 pub(super) fn at_any_time(world: &mut World) {
+    if !can_decide(world) {
+        world.checks.alone.stalled_at = world.now;
+    }
     for call in world.uas.iter().flat_map(|ua| &ua.calls).filter(|call| call.state == State::Up) {
         if let Some(socket) = call.peer_sdp.as_ref().map(Sdp::socket) {
             world.checks.alone.pointed.insert((call.call_id.clone(), socket), world.now);
@@ -222,8 +240,10 @@ fn offers_to_others(world: &World, machine: &Machine, events: &[Event]) -> Vec<S
         .flat_map(|contact| machine.legs_of(contact))
         .filter(|leg| leg.role == LegRole::Caller);
     // A cluster that has just got its majority back cannot know yet which nodes have gone alone meanwhile.
+    let is_just_back = world.now <= world.checks.alone.stalled_at + LOST_WITHIN_MS;
     let is_unnoticed = |leg: &Leg| {
-        !machine.is_alone()
+        is_just_back
+            && !machine.is_alone()
             && machine.is_current_epoch(leg.owner)
             && world.lone(leg.owner.node.0).is_some()
     };
