@@ -3,7 +3,7 @@
 use tandem_routing::{limits::INTERVAL_MS, time::ClusterTime};
 
 use super::shelves::{Kept, Merging, Shelf};
-use crate::{alone::lane, ids::SiteId};
+use crate::{alone::lane, ids::SiteId, limits::MERGE_STEP_BYTES};
 
 /// The entries that a node has skipped.
 #[derive(Debug, Clone, Copy)]
@@ -32,15 +32,17 @@ impl Gap {
             // A corrected clock closes the open quarter, with the time at which the running one has begun.
             Kept::AsFigures => ClusterTime(self.begins.0.saturating_sub(INTERVAL_MS)),
         };
-        self.has_merge && may_be_copied(shelf, key)
+        self.has_merge && may_be_copied(shelf, key, value)
             || shelf.time_of(value).is_none_or(|time| time >= from)
     }
 }
 
 /// True for a row that a merge may have taken from a lone site, with the time that it had there.
-fn may_be_copied(shelf: Shelf, key: &[u8]) -> bool {
+fn may_be_copied(shelf: Shelf, key: &[u8], value: &[u8]) -> bool {
     match shelf.merge() {
         Merging::Copied => true,
+        // A visit that began in the cluster may end at a lone site, and no event need name it. Only its size can rule it out.
+        Merging::Shortened(_) if value.len() <= MERGE_STEP_BYTES => true,
         Merging::CopiedInLane | Merging::WithContact | Merging::Shortened(_) => {
             let ordinal = key.last_chunk().copied().map_or(0, u64::from_be_bytes);
             !lane(SiteId(0)).contains(&ordinal)

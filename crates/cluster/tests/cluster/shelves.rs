@@ -7,6 +7,7 @@ use tandem_cluster::{
     figures::block::{BreakSums, Grain, Place, Subject},
     history::{gap::Gap, outcome::Outcome, shelves::Shelf},
     ids::{ContactId, Ordinal, SiteId},
+    limits::MERGE_STEP_BYTES,
 };
 use tandem_routing::{
     limits::INTERVAL_MS,
@@ -95,4 +96,21 @@ fn a_skipped_merge_brings_older_rows() {
         assert!(!is_sent(with_merge, row(50, 1)));
         assert!(!is_sent(GAP, row(50, of_lone_site)));
     }
+}
+
+// Goal: that node also gets a visit that began in the cluster and ended at the lone site, which no event need name. It
+// does not get an old voicemail again that is too large for a merge.
+#[test]
+fn a_skipped_merge_brings_visits_of_the_cluster() {
+    let with_merge = Gap { has_merge: true, ..GAP };
+    let key = Shelf::Visits.of_contact(ContactId { group: GROUP, ordinal: Ordinal(1) });
+    let visit = |bytes| {
+        // A row begins with its format and the time of its end.
+        let mut value = vec![1, 50];
+        value.resize(bytes, 0);
+        (key.clone(), value)
+    };
+    assert!(is_sent(with_merge, visit(MERGE_STEP_BYTES)));
+    assert!(!is_sent(with_merge, visit(MERGE_STEP_BYTES + 1)));
+    assert!(!is_sent(GAP, visit(MERGE_STEP_BYTES)));
 }
