@@ -345,7 +345,7 @@ export interface OpenSession { name: string; tenant: string; grant?: Grant; way:
 export interface ListUsersReply { as_of?: AsOf; users: User[]; next_page_token: string; }
 export interface User { name: string; tenant: string; grant?: Grant; has_password: boolean; has_second_factor: boolean; sessions: number; is_locked: boolean; }
 export interface PutUserRequest { name: string; tenant: string; grant?: Grant; password: string; idempotency_key: string; all_teams: boolean; all_queues: boolean; }
-export interface UserRequest { name: string; tenant: string; idempotency_key: string; }
+export interface UserRequest { name: string; tenant: string; idempotency_key: string; keep_tokens: boolean; }
 export interface ListTokensRequest { consistency: ("CONSISTENCY_LOCAL" | "CONSISTENCY_LINEARIZABLE"); tenant: string; }
 export interface ListTokensReply { as_of?: AsOf; tokens: Token[]; }
 export interface Token { name: string; tenant: string; grant?: Grant; expires_utc_ms: number; expired: boolean; creator: string; creator_removed: boolean; }

@@ -200,6 +200,7 @@ impl Command {
                     IDENTITIES_SINCE
                 }
                 AccessCommand::PutWebhookWithHeader(..) => INTEGRATIONS_SINCE,
+                AccessCommand::RemoveUserKeepingTokens(_) => SAFE_DEFAULTS_SINCE,
             },
             Self::History(command) => match **command {
                 HistoryCommand::SetOutcome { .. }

@@ -83,11 +83,16 @@ enum Command {
         #[command(flatten)]
         reading: Reading,
     },
-    /// Remove a user and end their sessions. Tokens that they have created go on, and are listed for you to replace.
-    #[command(after_help = "Example:\n  tandem user remove ada")]
+    /// Remove a user, end their sessions, and revoke the tokens that they have created.
+    #[command(
+        after_help = "Examples:\n  tandem user remove ada\n  tandem user remove ada --keep-tokens"
+    )]
     Remove {
-        /// Name of the user.
+        /// Name of the user, or of somebody who has signed on with the identity provider.
         name: String,
+        /// Let the tokens that they have created go on, until you have given the programs new ones.
+        #[arg(long)]
+        keep_tokens: bool,
     },
 }
 
@@ -98,6 +103,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
         name,
         tenant: session.named_tenant(),
         idempotency_key: session.key(),
+        keep_tokens: false,
     };
     block_on(async {
         let reply = match arguments.command {
@@ -158,20 +164,30 @@ pub(super) fn run(arguments: Arguments) -> Result<(), CliError> {
             Command::Logout { name } => {
                 session.change(&about(name), UsersClient::end_sessions).await?
             }
-            Command::Remove { name } => {
-                let reply = session.change(&about(name), UsersClient::remove).await?;
-                if !reply.tokens.is_empty() {
-                    output::say(&format!(
-                        "warning: this user has created the tokens below, which still work, and may have kept copies; give \
-                         their programs new tokens, and end these with `tandem token revoke`\n{}",
-                        super::token::table(&reply.tokens)
-                    ));
-                }
-                reply
+            Command::Remove { name, keep_tokens } => {
+                remove(&session, &api::UserRequest { keep_tokens, ..about(name) }).await?
             }
         };
         output::print(form, &reply, |_| "done".to_owned())
     })
+}
+
+async fn remove(
+    session: &Session,
+    request: &api::UserRequest,
+) -> Result<api::UserChangedReply, CliError> {
+    let reply = session.change(request, UsersClient::remove).await?;
+    if !reply.tokens.is_empty() {
+        let fate = if request.keep_tokens {
+            "warning: this user has created the tokens below, which still work, and may have kept copies; give their \
+             programs new tokens, and end these with `tandem token revoke`"
+        } else {
+            "note: this user has created the tokens below, which are now revoked; give their programs new ones with \
+             `tandem token create`"
+        };
+        output::say(&format!("{fate}\n{}", super::token::table(&reply.tokens)));
+    }
+    Ok(reply)
 }
 
 /// Refuses before anything is typed, unless a user has signed in.

@@ -127,6 +127,23 @@ function UserForm({ user, known }) {
   );
 }
 
+/** @param {{ user: User }} props */
+function RemovalForm({ user }) {
+  const [keepsTokens, setKeepsTokens] = useState(false);
+  const run = async () => {
+    const { tokens } = await change("Users.Remove", { name: user.name, tenant: user.tenant, keep_tokens: keepsTokens });
+    if (tokens.length === 0) return undefined;
+    const names = tokens.map((token) => token.name).join(", ");
+    return keepsTokens ? t.access.tokensKept(names) : t.access.tokensRevoked(names);
+  };
+  return dialogForm(
+    { submit: t.common.remove, run, look: "danger" },
+    html`
+    <p>${t.access.removeAbout}</p>
+    ${checkbox(t.access.keepTokens, keepsTokens, setKeepsTokens)}`,
+  );
+}
+
 /** @param {Partial<Grant>} [grant] */
 export const purviewText = ({ teams = [], queues = [] } = {}) =>
   [...teams.map(teamName), ...queues.map(queueName)].join(", ");
@@ -160,13 +177,15 @@ export function Users() {
   const list = useCall("Users.List", { tenant: tenant(), page_size: USERS_READ });
   const edit = (/** @type {User} */ user) => openDialog(user.name, html`<${UserForm} user=${user} known=${[]} />`);
   /** @param {User} user */
+  const remove = (user) => openDialog(t.common.removeThis(user.name), html`<${RemovalForm} user=${user} />`);
+  /** @param {User} user */
   const actions = (user) => {
     const who = { name: user.name, tenant: user.tenant };
     return html`
       ${button(t.common.edit, () => edit(user), "small")}
       ${user.has_second_factor && confirmed(t.access.removeCode, { title: user.name, about: t.access.removeCodeAbout, run: () => change("Users.RemoveSecondFactor", who) }, "small")}
       ${user.sessions > 0 && confirmed(t.access.endSessions, { title: user.name, about: t.access.endSessionsAbout, run: () => change("Users.EndSessions", who) }, "small")}
-      ${confirmed(t.common.remove, { title: t.common.removeThis(user.name), about: t.access.removeAbout, run: () => change("Users.Remove", who) }, "small danger")}`;
+      ${button(t.common.remove, () => remove(user), "small danger")}`;
   };
   /** @type {Column<User>[]} */
   const columns = [

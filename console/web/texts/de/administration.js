@@ -154,6 +154,7 @@ export const access = {
   expired: "Abgelaufen",
   expires: "Läuft ab",
   keepPassword: "Leer lassen, um das Passwort zu behalten. Speichern beendet die Sitzungen.",
+  keepTokens: "Ihre Tokens behalten, bis ich sie ersetzt habe",
   nameHint: "Der Name zum Anmelden, ohne Leerzeichen: amy oder eine E-Mail-Adresse.",
   newToken: "Neues Token",
   noPassword: "Kein Passwort",
@@ -167,7 +168,7 @@ export const access = {
   passwordAndCode: "Passwort und Code",
   passwordHint: "Mindestens 12 Zeichen.",
   removeAbout:
-    "Die Sitzungen enden binnen einer Sekunde. Das Audit behält, was die Person getan hat. Von ihr erstellte Tokens gelten weiter: Ersetzen Sie die unter Tokens markierten.",
+    "Die Sitzungen enden binnen einer Sekunde. Das Audit behält, was die Person getan hat. Von ihr erstellte Tokens werden widerrufen, und Programme damit werden abgewiesen.",
   removeCode: "Code entfernen",
   removeCodeAbout:
     "Die Person meldet sich dann nur mit ihrem Passwort an und kann Codes neu einrichten. Das hilft bei einem verlorenen Telefon.",
@@ -180,6 +181,8 @@ export const access = {
   source: "Von",
   time: "Wann",
   tokens: "Tokens",
+  tokensKept: (names) => `Diese Tokens gelten weiter, ersetzen Sie sie: ${names}.`,
+  tokensRevoked: (names) => `Diese Tokens sind widerrufen: ${names}.`,
   users: "Benutzer",
   userSaved: (name) => `${name} ist gespeichert.`,
   what: "Was",

@@ -41,8 +41,13 @@ impl Machine {
                 self.put_user(name, grant, password.as_ref())?;
             }
             AccessCommand::RemoveUser(key) => {
-                self.user(key)?;
-                self.remove_user(key);
+                self.check_leaver(key)?;
+                self.revoke_tokens_of_leaver(key);
+                self.remove_leaver(key);
+            }
+            AccessCommand::RemoveUserKeepingTokens(key) => {
+                self.check_leaver(key)?;
+                self.remove_leaver(key);
             }
             AccessCommand::SetPassword { user, password, keep } => {
                 self.end_sessions(&self.user(user)?.author(), *keep);
@@ -108,6 +113,33 @@ impl Machine {
         self.users.get(key).ok_or_else(|| AccessRejection::UserMustExist(key.1.clone()))
     }
 
+    /// Somebody who has signed on has no row, and is known by their sessions and by the tokens that they have created.
+    fn check_leaver(&self, key: &UserKey) -> Result<(), AccessRejection> {
+        let is_known =
+            || self.tokens_left_by(key).next().is_some() || !self.signed_on_as(key).is_empty();
+        if self.has_safe_access() && is_known() {
+            return Ok(());
+        }
+        self.user(key).map(drop)
+    }
+
+    fn remove_leaver(&mut self, key: &UserKey) {
+        if self.users.contains(key) {
+            self.remove_user(key);
+            return;
+        }
+        for holder in self.signed_on_as(key) {
+            self.end_sessions(&holder, None);
+        }
+    }
+
+    /// The holders of the sessions that sign-on has opened under this name or subject.
+    fn signed_on_as(&self, (tenant, name): &UserKey) -> Vec<Author> {
+        let holders = self.tokens_by(*tenant, Proof::SignOn).map(|session| &session.holder);
+        holders.filter(|who| who.is_called(name)).cloned().collect()
+    }
+
+    /// The tokens that the user has created stay, unless [`Self::revoke_tokens_of_leaver`] comes first.
     pub(super) fn remove_user(&mut self, key: &UserKey) {
         let Some(user) = self.users.remove(key) else { return };
         self.index.remove_user(user);
@@ -261,9 +293,7 @@ impl Machine {
 
     fn end_sessions_of_person(&mut self, key: &UserKey) -> Result<(), Rejection> {
         let (tenant, name) = key;
-        let signed_on = self.tokens_by(*tenant, Proof::SignOn).map(|session| &session.holder);
-        let mut holders: Vec<Author> =
-            signed_on.filter(|who| who.is_called(name)).cloned().collect();
+        let mut holders = self.signed_on_as(key);
         holders.extend(self.users.get(&(*tenant, name.to_ascii_lowercase())).map(User::author));
         if holders.is_empty() {
             return Err(AccessRejection::UserMustExist(name.clone()).into());

@@ -1,12 +1,12 @@
 //! Who has created each token.
 //!
-//! A token is a program's, so it outlasts the user who created it. But that user has seen it and may have kept a copy, so
-//! administrators must learn which tokens to replace when somebody leaves.
+//! Whoever creates a token has seen it and may have kept a copy, so their removal revokes it. An administrator may keep it
+//! for its program's sake, and is then reminded to replace it.
 
 use serde::{Deserialize, Serialize};
 use tandem_routing::table::Row;
 
-use super::{Author, Proof, Token, TokenDigest};
+use super::{Author, Proof, Token, TokenDigest, UserKey};
 use crate::{ids::TenantId, machine::Machine, rows::rows};
 
 /// A session has no such row, and neither has a token from before machine version 30.
@@ -43,6 +43,25 @@ impl Machine {
         let rows = self.token_creators.iter();
         rows.filter(move |row| row.author == *user && !row.has_namesake)
             .filter_map(|row| self.tokens.get(&row.token))
+    }
+
+    /// The tokens that the removal of this name would revoke. They are the user's, or without such a user, those of
+    /// whoever has signed on under this name or subject.
+    pub fn tokens_left_by<'a>(&'a self, key: &'a UserKey) -> impl Iterator<Item = &'a Token> {
+        let (tenant, name) = key;
+        let proof = if self.users.contains(key) { Proof::Password } else { Proof::SignOn };
+        let rows = self.token_creators.iter();
+        rows.filter(move |row| row.author.tenant == *tenant && row.author.proof == proof)
+            .filter(move |row| !row.has_namesake && row.author.is_called(name))
+            .filter_map(|row| self.tokens.get(&row.token))
+    }
+
+    /// Call it before the user's row goes. No token has a creator before machine version 30, so none is revoked then.
+    pub(super) fn revoke_tokens_of_leaver(&mut self, key: &UserKey) {
+        let going: Vec<TokenDigest> = self.tokens_left_by(key).map(Row::key).collect();
+        for digest in going {
+            self.remove_token(digest);
+        }
     }
 
     /// The tokens whose creator has left, also those that have expired.

@@ -117,6 +117,7 @@ impl Machine {
             return;
         }
         for key in self.index.users_by_agent.get(agent).cloned().unwrap_or_default() {
+            self.revoke_tokens_of_leaver(&key);
             self.remove_user(&key);
         }
         for digest in self.index.tokens_by_agent.get(agent).cloned().unwrap_or_default() {

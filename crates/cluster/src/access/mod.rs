@@ -175,6 +175,8 @@ pub enum AccessCommand {
         grant: Grant,
         password: Option<Sealed>,
     },
+    /// Removes a user, and revokes the tokens that they have created. From machine version 30 on, a name that no user has
+    /// means somebody who has signed on.
     RemoveUser(UserKey),
     /// Ends the user's sessions, except the one that asked for the change.
     SetPassword {
@@ -231,6 +233,8 @@ pub enum AccessCommand {
     },
     /// Puts a webhook, and sets or removes its header. [`Self::PutWebhook`] keeps the header while the host stays.
     PutWebhookWithHeader(WebhookSpec, Option<SealedHeader>),
+    /// Like [`Self::RemoveUser`], but their tokens go on.
+    RemoveUserKeepingTokens(UserKey),
 }
 
 /// A header of HTTP whose value is a secret.
@@ -350,6 +354,7 @@ impl AccessCommand {
             }
             Self::CountWrongCode(_)
             | Self::RemoveUser(_)
+            | Self::RemoveUserKeepingTokens(_)
             | Self::SignIn { .. }
             | Self::PutToken(_)
             | Self::RevokeToken { .. }

@@ -510,6 +510,7 @@ fn can_be_merged(command: &Command) -> bool {
             AccessCommand::SignOut(_) | AccessCommand::Note(_) => true,
             AccessCommand::PutUser { .. }
             | AccessCommand::RemoveUser(_)
+            | AccessCommand::RemoveUserKeepingTokens(_)
             | AccessCommand::SetPassword { .. }
             | AccessCommand::SetSecondFactor { .. }
             | AccessCommand::SignIn { .. }

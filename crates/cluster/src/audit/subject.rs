@@ -184,7 +184,15 @@ impl Machine {
                 return (if is_own { apply.tenant } else { TenantId::CLUSTER }, subjects);
             }
             Command::Queue(command) => self.queue_subject(command),
-            Command::Access(command) => self.access_subject(command),
+            Command::Access(command) => {
+                let (tenant, subject) = self.access_subject(command);
+                let mut subjects = vec![subject];
+                if let AccessCommand::RemoveUser(key) = &**command {
+                    let revoked = self.tokens_left_by(key);
+                    subjects.extend(revoked.map(|token| Subject::Token(token.holder.clone())));
+                }
+                return (tenant, subjects);
+            }
             Command::AdmitNode(AdmitNode { node, .. })
             | Command::RemoveNode { node }
             | Command::SetDuty { node, .. } => (TenantId::CLUSTER, Subject::Node(*node)),
@@ -548,9 +556,9 @@ impl Machine {
             Asked::PutUser { name, grant, password } => {
                 user(&(grant.tenant, name.clone()), password.as_ref().map(|_| "password"))
             }
-            Asked::RemoveUser(key) | Asked::SetSecondFactor { user: key, factor: None } => {
-                user(key, None)
-            }
+            Asked::RemoveUser(key)
+            | Asked::RemoveUserKeepingTokens(key)
+            | Asked::SetSecondFactor { user: key, factor: None } => user(key, None),
             Asked::SetSecondFactor { user: key, .. }
             | Asked::ReplaceSecondFactor { user: key, .. } => user(key, Some("second_factor_key")),
             Asked::CountWrongCode(key) => (key.0, named("user", &key.1, [("code", text("wrong"))])),

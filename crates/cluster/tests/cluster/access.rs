@@ -459,7 +459,7 @@ fn create_token(sim: &mut Sim, author: Author, called: &str) -> Author {
     holder
 }
 
-// Goal: the tokens that a removed user has created, also by way of another token, go on and can be found until they are
+// Goal: the kept tokens that a removed user has created, also by way of another token, go on and can be found until they are
 // revoked. A later user of that name hides none of them. Under the older machine version nothing is noted.
 #[test]
 fn a_removed_users_tokens_are_found() {
@@ -471,7 +471,13 @@ fn a_removed_users_tokens_are_found() {
         assert_eq!(sim.machine.tokens_created_by(&ada(TENANT)).count(), found);
         assert_eq!(sim.machine.tokens_of_leavers().count(), 0);
 
-        sim.propose(1, AccessCommand::RemoveUser((TENANT, "ada".to_owned())).into()).unwrap();
+        let user = (TENANT, "ada".to_owned());
+        let remove = if version < SAFE_DEFAULTS_SINCE {
+            AccessCommand::RemoveUser(user)
+        } else {
+            AccessCommand::RemoveUserKeepingTokens(user)
+        };
+        sim.propose(1, remove.into()).unwrap();
         assert_eq!(sim.machine.tokens().len(), 2);
         assert_eq!(sim.machine.tokens_of_leavers().count(), found);
 
@@ -485,6 +491,35 @@ fn a_removed_users_tokens_are_found() {
         }
         assert_eq!(sim.machine.tokens_of_leavers().count(), 0);
     }
+}
+
+// Goal: a removal revokes the tokens that the person has created, also by way of another token, and the audit names them.
+// A user is meant before somebody who has signed on under the same name.
+#[test]
+fn a_removal_revokes_the_persons_tokens() {
+    let mut sim = Sim::of_version(SAFE_DEFAULTS_SINCE);
+    put_user(&mut sim, TENANT, Role::Admin);
+    let deploy = create_token(&mut sim, ada(TENANT), "deploy");
+    create_token(&mut sim, deploy, "crm");
+    create_token(&mut sim, Author::signed_on(TENANT, "Ada", "17"), "hall");
+    create_token(&mut sim, Author::signed_on(TENANT, "kim", "18"), "wall");
+    let remove =
+        || by(ada(TenantId::CLUSTER), AccessCommand::RemoveUser((TENANT, "ada".to_owned())));
+    let removed = |sim: &Sim| {
+        let things = records(sim).remove(0).things.into_iter();
+        let gone = things.filter(|thing| thing.fate == Fate::Removed);
+        let mut names: Vec<String> = gone.map(|thing| thing.name).collect();
+        names.sort();
+        names
+    };
+
+    sim.propose(1, remove()).unwrap();
+    assert_eq!(removed(&sim), ["ada", "crm", "deploy"]);
+    sim.propose(1, remove()).unwrap();
+    assert_eq!(removed(&sim), ["hall"]);
+    assert_eq!(sim.reloaded().tokens().len(), 1);
+    let nobody = AccessRejection::UserMustExist("ada".to_owned());
+    assert_eq!(sim.propose(1, remove()), Err(nobody.into()));
 }
 
 // Goal: a removed tenant's name is kept for its bill.

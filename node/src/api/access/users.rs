@@ -2,7 +2,7 @@
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use tandem_cluster::{
-    access::{AccessCommand, Author, Proof, Role, SecretKind, Token, TokenDigest, User, UserKey},
+    access::{AccessCommand, Proof, Role, SecretKind, Token, TokenDigest, User, UserKey},
     ids::TenantId,
     seal::Sealed,
 };
@@ -35,6 +35,14 @@ pub(super) fn user_name(text: &str) -> Result<String, Status> {
     Err(Status::invalid_argument(format!(
         "a user's name has 1 to {NAME_BYTES_MAX} characters of a-z, 0-9, '.', '_', '-', '+', '@' and the apostrophe"
     )))
+}
+
+/// The identity provider's names and subjects may have any characters.
+fn check_name_of_person(name: &str) -> Result<(), Status> {
+    if name.len() > 4 * NAME_BYTES_MAX {
+        return Err(Status::invalid_argument("name is longer than anybody's"));
+    }
+    Ok(())
 }
 
 #[tonic::async_trait]
@@ -147,17 +155,26 @@ impl Users for Api {
 
     async fn remove(&self, request: Request<api::UserRequest>) -> Changed {
         let asked = request.into_inner();
-        let user = self.user_key(&asked.tenant, &asked.name).await?;
+        check_name_of_person(&asked.name)?;
+        // What is no user's name may be that of somebody who has signed on.
+        let name = user_name(&asked.name).unwrap_or(asked.name);
+        let user = (self.tenant_or_cluster(&asked.tenant).await?, name);
         // The reply must not miss a token that was just created at another node.
         self.catch_up().await?;
-        let author = Author { tenant: user.0, proof: Proof::Password, name: user.1.clone() };
-        self.propose(AccessCommand::RemoveUser(user).into(), asked.idempotency_key).await?;
         let core = self.core()?;
         let now = core.utc();
         let tokens: Vec<api::Token> = core.view(|replica, _| {
-            let working = replica.0.tokens_created_by(&author).filter(|token| now < token.expires);
-            working.map(|token| self.show_token(&replica.0, token, now)).collect()
+            let working = replica.0.tokens_left_by(&user).filter(|token| now < token.expires);
+            let shown = working.map(|token| self.show_token(&replica.0, token, now));
+            shown.map(|token| api::Token { creator_removed: true, ..token }).collect()
         });
+        // Until the upgrade is finished, no token has a creator, so all are kept anyway.
+        let command = if asked.keep_tokens && self.has_safe_access()? {
+            AccessCommand::RemoveUserKeepingTokens(user)
+        } else {
+            AccessCommand::RemoveUser(user)
+        };
+        self.propose(command.into(), asked.idempotency_key).await?;
         Ok(Response::new(api::UserChangedReply { has_password: false, tokens }))
     }
 
@@ -186,10 +203,7 @@ impl Users for Api {
 
     async fn end_sessions(&self, request: Request<api::UserRequest>) -> Changed {
         let asked = request.into_inner();
-        // The identity provider's names and subjects may have any characters.
-        if asked.name.len() > 4 * NAME_BYTES_MAX {
-            return Err(Status::invalid_argument("name is longer than anybody's"));
-        }
+        check_name_of_person(&asked.name)?;
         let person = (self.tenant_or_cluster(&asked.tenant).await?, asked.name);
         self.change_user(AccessCommand::EndSessions(person), asked.idempotency_key).await
     }

@@ -1,7 +1,7 @@
 //! Samples of the raise that keeps changes out, and of the rows and refusals that came with the safe defaults.
 
 use tandem_cluster::{
-    access::{AccessRejection, Author, Proof, TokenCreator, TokenDigest},
+    access::{AccessCommand, AccessRejection, Author, Proof, TokenCreator, TokenDigest},
     calls::leg::{DialogRecord, DialogStage},
     command::{self, Command, LegFact, Report},
     ids::{ContactId, LegEpoch, LegId, Ordinal},
@@ -56,6 +56,11 @@ fn the_guards_have_their_encodings() {
         has_namesake: true,
     };
     keep(&mut samples, "creator", [creator]);
+    keep(
+        &mut samples,
+        "removal",
+        [AccessCommand::RemoveUserKeepingTokens((TENANT, "ada".to_owned()))],
+    );
     keep(&mut samples, "row", [row]);
     keep(&mut samples, "access", [AccessRejection::ShownNumberMustBeGiven("+4420".to_owned())]);
     let (queue, holder) = (name("sales"), "user sue".to_owned());
