@@ -1,7 +1,8 @@
 //! What a restored or recovered cluster must remember of its founding.
 //!
 //! A backup does not know what was revoked or put under a legal hold after it. Unless the old data directory has told, no
-//! credential works and no recording expires until an operator confirms the restore.
+//! credential works and no recording expires until an operator confirms the restore. The same holds after a recovery,
+//! whose state lacks the last decisions of the lost majority.
 //!
 //! A recording expires only when the date and the log's time both say so. The log's time goes back to the backup's, so the
 //! time in between is added to it, once most hosts agree on the date.

@@ -112,9 +112,9 @@ enum Command {
         after_help = "Example:\n  tandem cluster restore --from /mnt/backups/monday --config /etc/tandem/node.toml\n\nFor the steps, see \"Back up and restore\" in the manual."
     )]
     Restore(offline::Restore),
-    /// Let credentials work, webhooks send and recordings expire again, after a restore without --calls-of.
+    /// Let credentials work, webhooks send and recordings expire again, after `recover` or a restore without --calls-of.
     #[command(
-        after_help = "Example:\n  tandem cluster confirm-restore\n\nFirst repeat the revocations, legal holds and erasures that came after the backup. For the steps, see \"Back up and restore\" in the manual."
+        after_help = "Example:\n  tandem cluster confirm-restore\n\nFirst repeat the revocations, legal holds and erasures that the cluster has lost. For the steps, see \"Back up and restore\" in the manual."
     )]
     ConfirmRestore,
     /// Move a node's calls to other nodes and relays without a gap in audio. Run this before you

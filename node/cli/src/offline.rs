@@ -318,9 +318,8 @@ pub(super) fn inspect(
 }
 
 pub(super) fn recover(arguments: &Recover, form: Form) -> Result<(), CliError> {
-    let meaning = "What a majority had decided and this node had not heard is lost. If it was cut off for a while, \
-        repeat the revocations of that time: check `tandem token list` and `tandem user list`. The new cluster has an \
-        identity of its own: nodes of the old one are refused, also if they come back.";
+    let meaning = "What a majority had decided and this node had not heard is lost. The new cluster has an identity of \
+        its own: nodes of the old one are refused, also if they come back.";
     let stage = IdentityStage::Ready;
     found(&arguments.from, &arguments.founding, stage, Calls::Live, None, meaning, form)
 }
@@ -400,6 +399,20 @@ fn fate_of_what_was_taken_away(backup: &Machine, later: Option<&Later>) -> Strin
     )
 }
 
+/// Says what becomes of the revocations, erasures and legal holds that a surviving node has not heard of.
+fn fate_of_lost_decisions(state: &Machine) -> String {
+    let meanwhile = if state.has_safe_access() {
+        "Calls go on, but no token, password or PIN works, no webhook gets events, and no recording expires, until you run \
+         `tandem cluster confirm-restore`. Do that soon, because phones cannot register meanwhile."
+    } else {
+        "The upgrade to release 0.5.0 is not finished, so the cluster does not wait for that."
+    };
+    format!(
+        "warning: if this node was cut off for a while, repeat the revocations, erasures and legal holds of that time: check \
+         `tandem token list` and `tandem user list`. {meanwhile}"
+    )
+}
+
 /// What came of it.
 #[derive(Debug, Serialize)]
 struct Founded {
@@ -470,10 +483,12 @@ fn found(
     }
     let old = calls_of.map(|dir| open(dir, None)).transpose()?;
     let later = old.map(|old| Later::read(&stopped, old));
-    if stage == IdentityStage::Backup {
-        let fate = fate_of_what_was_taken_away(&stopped.machine.0, later.as_ref());
-        output::say(&format!("\n{fate}"));
-    }
+    let fate = if stage == IdentityStage::Backup {
+        fate_of_what_was_taken_away(&stopped.machine.0, later.as_ref())
+    } else {
+        fate_of_lost_decisions(&stopped.machine.0)
+    };
+    output::say(&format!("\n{fate}"));
     if !founding.yes {
         output::confirm()?;
     }

@@ -209,8 +209,8 @@ async fn judge_cluster(core: &Core, own: HostOutlook) -> Vec<Warning> {
     let mut all = Vec::from_iter(ends::of_tokens(&gather::token_ends_s(core), now_s));
     all.extend(of_leavers_tokens(core));
     if awaits_confirmation {
-        let message = "the cluster was restored without its old data directory, so no credential works, no webhook \
-            gets events and no recording expires; repeat the revocations, erasures and legal holds since the backup, and run `tandem cluster confirm-restore`";
+        let message = "the cluster was recovered, or restored without its old data directory, so no credential works, no webhook \
+            gets events and no recording expires; repeat the revocations, erasures and legal holds that it has lost, and run `tandem cluster confirm-restore`";
         all.push(Kind::Restore.of_cluster(message.to_owned()));
     }
     for outlook in outlooks.values_mut() {

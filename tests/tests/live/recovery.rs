@@ -56,6 +56,7 @@ pub(crate) async fn found_anew(lab: &mut Lab, how: &str, from: &Path) -> Value {
 
 // Goal: two of three nodes and their disks are gone. With what the third has a new cluster goes on: who talks goes on
 // talking, who waits has their place and reaches an agent; lost nodes join again with an empty disk, or are removed.
+// Tokens wait for an operator's word.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_majority_is_lost_for_good() {
     let mut lab = Lab::start().await;
@@ -74,6 +75,8 @@ async fn a_majority_is_lost_for_good() {
     waits.wait_established(PATIENCE_MS).await.unwrap();
     let before = json(&lab, &[0], &["contact", "list"])["contacts"].clone();
     let old = json(&lab, &[0], &["cluster", "status"])["cluster"].clone();
+    let old_token = token(&lab, "crm --role admin");
+    assert!(is_admitted(&lab, &old_token));
 
     for index in [1, 2] {
         lab.cluster.kill_site(index).unwrap();
@@ -89,6 +92,9 @@ async fn a_majority_is_lost_for_good() {
     assert_eq!((&held["center"]["waiting"], &held["center"]["talking"]), (&1.into(), &1.into()));
     let founded = found_anew(&mut lab, "recover", &left).await;
     assert_ne!(founded["cluster"], old);
+    assert!(!is_admitted(&lab, &old_token), "the lost majority may have revoked it");
+    json(&lab, &[0], &["cluster", "confirm-restore"]);
+    assert!(is_admitted(&lab, &old_token));
 
     // The one conversation goes on, and the other caller is next.
     desk.wait_hears_more(talks.sender_tag(), 50, PATIENCE_MS).await.unwrap();

@@ -71,7 +71,7 @@ pub enum AccessRejection {
     )]
     OutsideCallsMustBeGiven { key: String, value: String },
     #[error(
-        "the cluster was restored from a backup, which may have credentials that were revoked since; none works until an operator runs `tandem cluster confirm-restore`"
+        "the cluster was restored or recovered, and may have credentials that were revoked since; none works until an operator runs `tandem cluster confirm-restore`"
     )]
     RestoreMustBeConfirmed,
     #[error(

@@ -212,6 +212,7 @@ async fn two_sites_die_and_the_third_serves() {
     let stopped = Instant::now();
     found_anew(&mut center.lab, "recover", &old).await;
     until_merged(&center, &[LON]).await;
+    center.run_at(LON, "cluster confirm-restore").unwrap();
     until_line(&center, "in the new cluster", &[LON], &[&fourth]).await;
     eprintln!("lon had merged into the new cluster {:.1?} after its stop", stopped.elapsed());
     until_metric(&center, "0").await;
