@@ -32,7 +32,7 @@ pub(crate) fn events(row: FeedRow, numbers: CallerNumbers) -> impl Iterator<Item
         Event {
             index,
             position: position + at,
-            number: head.first + u64::from(at),
+            number: tandem_cluster::feed::event_number(head.first + u64::from(at)),
             cluster_time_ms: head.time.0,
             utc_ms: head.utc.map_or(0, |utc| utc.0),
             tenant,

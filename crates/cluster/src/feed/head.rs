@@ -1,14 +1,38 @@
 //! The feed's one row in the state, which numbers the records.
+//!
+//! A stored number has two parts. Its lower 40 bits count the records. The bits above tell the latest restore or recovery:
+//! they hold its minute, or only count such foundings while the cluster may go back to release 0.4.0. Two clusters that are
+//! founded on one backup know nothing of each other, so only the time can keep their numbers apart.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::versions::FEED_SINCE;
+use tandem_routing::{time::UtcMillis, versions::FEED_SINCE};
 
 use crate::{ids::TenantId, machine::Machine, rows::rows};
 
 /// A restore or a recovery adds this to the numbers of records. The former cluster may have gone on without the founding
-/// state's knowledge, and consumers skip the numbers that they have seen. 8,192 foundings stay below 2^53, up to which
-/// JavaScript reads numbers exactly.
+/// state's knowledge, and consumers skip the numbers that they have seen.
 const NUMBERS_PASSED: u64 = 1 << 40;
+/// The minutes of foundings count from the beginning of 2025.
+const MINUTES_FROM: UtcMillis = UtcMillis(1_735_689_600_000);
+/// A lower value is a count of foundings, and no minute.
+const MINUTE_MIN: u64 = 1 << 19;
+/// This is in 2056, and leaves room for 8,192 further foundings.
+const MINUTE_MAX: u64 = (1 << 24) - 8_192;
+/// What each minute adds to the number of an event. No cluster has as many events in a minute.
+const NUMBERS_PER_MINUTE: u64 = 1 << 28;
+
+// JavaScript reads numbers exactly up to 2^53.
+const _: () = assert!(event_number(u64::MAX) < 1 << 53);
+
+/// The number that consumers see for the record with this stored number.
+#[must_use]
+pub const fn event_number(stored: u64) -> u64 {
+    let minute = stored / NUMBERS_PASSED;
+    if minute < MINUTE_MIN {
+        return stored;
+    }
+    minute * NUMBERS_PER_MINUTE + records_before(stored)
+}
 
 /// How many records come before the one with this number. That is the number without what foundings have added.
 #[must_use]
@@ -50,6 +74,20 @@ impl Machine {
         if missing > 0 && self.header().machine_version >= FEED_SINCE {
             self.feed_head.insert(FeedHead { records: head.records + missing, ..head });
         }
+    }
+
+    /// Lets the numbers pass those of every cluster that was founded in an earlier minute. Call it between
+    /// [`Self::note_restore`] and [`Self::refounded`].
+    pub fn date_event_numbers(&mut self, utc: UtcMillis) {
+        // Release 0.4.0 would show the stored number, which is too large for JavaScript.
+        let may_go_back = !self.has_safe_access() && !self.awaits_confirmation();
+        if may_go_back || self.header().machine_version < FEED_SINCE {
+            return;
+        }
+        let minute = (utc.0.saturating_sub(MINUTES_FROM.0) / 60_000).clamp(MINUTE_MIN, MINUTE_MAX);
+        let head = self.feed_head();
+        let dated = minute * NUMBERS_PASSED + records_before(head.records);
+        self.feed_head.insert(FeedHead { records: head.records.max(dated), ..head });
     }
 
     /// Lets the numbers of a newly founded cluster begin above all that the former one has given out.

@@ -28,7 +28,7 @@ pub(crate) use self::conversations::found;
 pub(crate) use self::derive::latest;
 pub use self::{
     conversations::{ConsultationStep, Consulted},
-    head::{FeedHead, records_before},
+    head::{FeedHead, event_number, records_before},
     reader::{At, Begin, Page, Reader, Torn},
     what::{FlowExit, OverflowCause, Recipient, Standing, Thing, What},
 };

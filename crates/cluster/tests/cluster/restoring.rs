@@ -6,7 +6,7 @@ use tandem_cluster::{
     access::{AccessCommand, AccessRejection, Author, Grant, Proof, Role, Token, TokenDigest},
     campaigns::stored::Stored,
     command::{Command, Outcome},
-    feed::{Begin, Page, Reader, records_before},
+    feed::{Begin, Page, Reader, event_number, records_before},
     history::{EndedContact, HistoryCommand},
     ids::{ClusterId, ContactId, Ordinal, TenantId},
     later_history::{ErasedSince, restored_fact},
@@ -257,6 +257,25 @@ fn numbers_of_events_rise_at_a_second_restore() {
     backup.learn_event_numbers(&first);
     let [first, second] = [first, refounded(backup)].map(|state| state.feed_head().records);
     assert!(second > first && records_before(second) == records_before(first));
+}
+
+// Goal: a second restore of one backup passes the numbers of the first without knowing of it, a minute later.
+#[test]
+fn numbers_of_events_rise_with_the_time_of_the_restore() {
+    let old = Sim::center();
+    let count = old.machine.feed_head().records;
+    let next_after_restore_at = |utc_ms: u64| {
+        let mut backup = old.reloaded();
+        backup.note_restore(true);
+        backup.date_event_numbers(UtcMillis(utc_ms));
+        refounded(backup).feed_head().records
+    };
+    let first = next_after_restore_at(1_800_000_000_000);
+    let second = next_after_restore_at(1_800_000_060_000);
+    assert_eq!([first, second].map(records_before), [count; 2]);
+    assert!(event_number(first) > event_number(count) + 100_000_000);
+    assert!(event_number(second) > event_number(first + 100_000_000));
+    assert_eq!(event_number(second + 1), event_number(second) + 1);
 }
 
 // Goal: a finished erasure is found by the rows that it has blanked, and is repeated behind all facts of the old cluster. A

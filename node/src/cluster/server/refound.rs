@@ -62,6 +62,7 @@ pub fn refound(
         state.0.learn_revocations(&later.state);
     }
     state.0.note_restore(awaits_confirmation);
+    state.0.date_event_numbers(gap.origin.utc);
     state.0.refound_storages(gap.origin.utc);
     state.0.end_cluster(gap.origin.utc);
     let refused = |rejection: Rejection| {
