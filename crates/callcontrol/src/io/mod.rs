@@ -308,19 +308,18 @@ impl PhoneAccount {
         let (phone, tenant) = own.or_else(shared)?;
         let agent = machine.agent_at(phone);
         let seated = agent.map(|agent| agent.id);
+        let help = dialled.and_then(|text| help_for(machine, node, (phone, tenant), text));
+        // An emergency call cannot wait for an operator to confirm a restore (S5).
+        let is_admitted = help.is_some() || !machine.awaits_confirmation();
         Some(Box::new(Self {
             phone,
             tenant,
             seated,
             encryption: machine.encryption_of(seated, [phone]),
             in_clear: machine.in_clear(phone),
-            help: dialled.and_then(|text| help_for(machine, node, (phone, tenant), text)),
+            help,
             signed_in: agent.map(|agent| agent.name.clone()),
-            credential: if machine.awaits_confirmation() {
-                None
-            } else {
-                machine.credentials().get(&phone).cloned()
-            },
+            credential: machine.credentials().get(&phone).filter(|_| is_admitted).cloned(),
             bindings: machine
                 .bindings_at(phone)
                 .filter(|row| row.target.line().is_none())

@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, num::NonZeroU32};
 
-use tandem_callcontrol::io::{Note, Source, Tone};
+use tandem_callcontrol::io::{Note, PhoneAccount, Source, Tone};
 use tandem_cluster::{
     calls::{leg::MediaDirection, phone::PhoneCommand},
     command::{Command, DutySpec},
@@ -480,4 +480,20 @@ fn a_stranger_cannot_call() {
     assert_eq!(play.world.see("stranger").call().status, Some(403));
     assert_eq!(play.world.see("desk").open(), 0);
     play.end();
+}
+
+// Goal: while a restore or a recovery awaits its confirmation, a phone's password counts for an emergency call alone.
+#[test]
+fn an_emergency_call_waits_for_no_confirmation() {
+    let mut play = center();
+    play.world.log.machine.note_restore(true);
+    let world = &play.world;
+    let has_password = |dialled| {
+        let numbers = &world.nodes[&1].settings.numbers;
+        let account = PhoneAccount::of(&world.log.machine, numbers, &name("desk"), dialled);
+        account.unwrap().credential.is_some()
+    };
+    assert!(has_password(Some("112")));
+    assert!(!has_password(Some("+441632960001")));
+    assert!(!has_password(None));
 }

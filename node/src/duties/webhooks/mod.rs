@@ -173,7 +173,7 @@ impl Sender {
     async fn run(mut self) {
         // The backup may have a webhook that was removed since, and a rehearsal's events must not reach the real receiver.
         while self.core.store.read(|replica, _| replica.0.awaits_confirmation()) {
-            self.fail("the cluster was restored, and sends nothing before `tandem cluster confirm-restore`");
+            self.fail("the cluster was restored or recovered, and sends nothing before `tandem cluster confirm-restore`");
             tokio::time::sleep(PAUSE_MIN).await;
         }
         loop {
