@@ -115,7 +115,7 @@ fn read_ods(bytes: &[u8], wanted: Option<&str>, csv: &mut Csv) -> Result<(), Fil
     let name = choose(&sheets, wanted, |name| {
         Ok(!book.worksheet_range(name).map_err(damaged)?.is_empty())
     })?;
-    let ods::Untold { merged, mut padded, blank } = ods::untold(bytes, &name)?;
+    let ods::Untold { merged, mut shown, blank } = ods::untold(bytes, &name)?;
     csv.merged = merged;
     let values = book.worksheet_range(&name).map_err(damaged)?;
     let formulas = book.worksheet_formula(&name).map_err(damaged)?;
@@ -129,8 +129,8 @@ fn read_ods(bytes: &[u8], wanted: Option<&str>, csv: &mut Csv) -> Result<(), Fil
     let (top, left) = values.start().unwrap_or_default();
     for (row, column, value) in values.used_cells() {
         let place = (top + row as u32, left + column as u32);
-        let shown = padded.remove(&place).map(Data::String);
-        csv.put(place, shown.as_ref().unwrap_or(value), false)?;
+        let text = shown.remove(&place).map(Data::String);
+        csv.put(place, text.as_ref().unwrap_or(value), false)?;
     }
     Ok(())
 }

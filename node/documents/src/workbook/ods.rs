@@ -16,8 +16,8 @@ use super::{
 #[derive(Default)]
 pub(super) struct Untold {
     pub(super) merged: Merged,
-    /// The numbers that are shown with zeros or a `+` before them.
-    pub(super) padded: BTreeMap<Place, String>,
+    /// The numbers that are shown with zeros or a `+` before them, and the truth values that are stored as numbers.
+    pub(super) shown: BTreeMap<Place, String>,
     /// The formulas whose result is the empty text. They have an empty paragraph, and no value.
     pub(super) blank: BTreeSet<Place>,
 }
@@ -31,16 +31,18 @@ pub(super) fn untold(bytes: &[u8], sheet: &str) -> Result<Untold, String> {
     let mut untold = Untold::default();
     // The columns of the present cell, if it is a number.
     let mut number: Option<std::ops::Range<u32>> = None;
+    // LibreOffice stores a formula's TRUE as 1, and only the word that it shows tells the two apart.
+    let mut may_be_truth = false;
     let mut formula: Option<Place> = None;
     let (mut is_wanted, mut row, mut next_row, mut column) = (false, 0_u32, 0_u32, 0_u32);
     loop {
         buffer.clear();
         let tag = match reader.read_event_into(&mut buffer).map_err(damaged)? {
             Event::Start(tag) | Event::Empty(tag) => tag,
-            Event::Text(shown) if is_padded(&shown) => {
+            Event::Text(shown) if is_padded(&shown) || (may_be_truth && is_word(&shown)) => {
                 for column in number.take().unwrap_or_default() {
                     untold
-                        .padded
+                        .shown
                         .extend((row..next_row).map(|row| ((row, column), shown.to_string())));
                 }
                 continue;
@@ -70,9 +72,10 @@ pub(super) fn untold(bytes: &[u8], sheet: &str) -> Result<Untold, String> {
                 }
                 let first = column;
                 column = column.saturating_add(count("table:number-columns-repeated")?);
-                let is_whole = attribute("office:value")?
-                    .is_some_and(|found| found.value.parse::<u64>().is_ok());
-                number = is_whole.then_some(first..column);
+                let whole =
+                    attribute("office:value")?.and_then(|found| found.value.parse::<u64>().ok());
+                number = whole.map(|_| first..column);
+                may_be_truth = matches!(whole, Some(0 | 1));
                 let lacks_value = attribute("table:formula")?.is_some()
                     && attribute("office:value-type")?.is_none();
                 formula = lacks_value.then_some((row, first));
@@ -81,4 +84,8 @@ pub(super) fn untold(bytes: &[u8], sheet: &str) -> Result<Untold, String> {
             _ => {}
         }
     }
+}
+
+fn is_word(shown: &str) -> bool {
+    shown.chars().all(char::is_alphabetic)
 }

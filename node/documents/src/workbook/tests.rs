@@ -119,6 +119,15 @@ fn numbers_keep_their_zeros() {
     assert_eq!(read(&ods(row), "").as_deref(), expected);
 }
 
+// Goal: a truth value that LibreOffice stores as a number is read as its word, and a plain 1 stays a number.
+#[test]
+fn truth_values_keep_their_words() {
+    let row = r#"<table:table-row><table:table-cell table:formula="of:=1=1" office:value="1"><text:p>TRUE</text:p></table:table-cell>
+        <table:table-cell office:value="0"><text:p>FALSCH</text:p></table:table-cell>
+        <table:table-cell office:value="1"><text:p>1 day</text:p></table:table-cell></table:table-row>"#;
+    assert_eq!(read(&ods(row), "").as_deref(), Ok("TRUE;FALSCH;1\n"));
+}
+
 // Goal: no sheet is guessed, and no formula is taken for an empty cell.
 #[test]
 fn doubt_stops_the_reading() {
