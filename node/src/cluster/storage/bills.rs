@@ -112,3 +112,49 @@ pub(crate) fn read(
     })?;
     Ok(is_whole.then_some(totals))
 }
+
+#[cfg(test)]
+mod tests {
+    use tandem_raft_store::{self as store, ClusterId, DiskId, Identity, Options, Start};
+    use tandem_routing::time::{ClusterTime, UtcMillis};
+
+    use super::*;
+    use crate::cluster::replica::Replica;
+
+    // Goal: a bill for 31 days needs no record, and a time with a day that was never added up has no total.
+    #[tokio::test]
+    async fn a_bill_is_whole_or_missing() {
+        let dir = tempfile::tempdir().unwrap();
+        let identity = Identity {
+            cluster: ClusterId(5),
+            node: 1,
+            disk: DiskId(7),
+            created_by: "a test".to_owned(),
+        };
+        let data_dir = dir.path().join("data");
+        let options = Options::new(&data_dir, Start::Create(identity), |fatal| panic!("{fatal}"));
+        let opened = store::Store::open::<Replica>(&options, store::NoObserver).unwrap();
+
+        let contact = BillSums { contacts: 1, answered: 1, billable_s: 60 };
+        let mut bills = Bills::default();
+        for day in [10, 40] {
+            bills.add(TenantId::DEFAULT, UtcMillis(day * DAY_MS + 5), &contact);
+        }
+        let rows = bills.blocks(GROUP, 10 * DAY_MS..41 * DAY_MS, ClusterTime(0), 30 * DAY_MS);
+        opened.handle.history_import(rows).await.unwrap();
+
+        for (days, expected) in [
+            (10..41, Some(120)),
+            (11..41, Some(60)),
+            (11..40, Some(0)),
+            (9..41, None),
+            (10..42, None),
+        ] {
+            let totals = read(&opened.handle, days.start * DAY_MS..days.end * DAY_MS).unwrap();
+            let billable_s =
+                totals.map(|totals| totals.values().map(|sums| sums.billable_s).sum::<u64>());
+            assert_eq!(billable_s, expected, "{days:?}");
+        }
+        opened.handle.close().await.unwrap();
+    }
+}
