@@ -150,6 +150,17 @@ mod tests {
         assert_eq!(clocks.agreed(None, 4), None);
     }
 
+    // Goal: after a restore, only the clocks that say the log's time count towards letting recordings expire.
+    #[test]
+    fn only_clocks_that_agree_count() {
+        let (clocks, right) = (WallClocks::default(), system_utc());
+        let ahead = UtcMillis(right.0 + HOUR.unsigned_abs());
+        assert_eq!([clocks.saying(right), clocks.saying(ahead)], [1, 0]);
+        clocks.note(NodeId(2), right);
+        clocks.note(NodeId(3), ahead);
+        assert_eq!([clocks.saying(right), clocks.saying(ahead)], [2, 1]);
+    }
+
     // Goal: setting this node's clock does not shift the times that the others reported.
     #[test]
     fn a_clock_that_is_set_is_alone() {
