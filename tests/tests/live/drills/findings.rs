@@ -19,7 +19,9 @@ async fn faults_of_the_installation_are_named() {
     }
     let is_linked = async || Ok(!said(&lab.tandem(&[1], &["drill", "plan"])).contains("no link"));
     lab.cluster.until("the relays have their links", is_linked).await.unwrap();
-    let plan = said(&lab.tandem(&[1], &["drill", "plan"]));
+    let output = lab.tandem(&[1], &["drill", "plan"]);
+    let plan = said(&output);
+    assert_eq!(output.status.code(), Some(1), "{plan}");
     assert!(
         plan.contains("The loss of lon would not be survived.")
             && plan.contains("Only lon has agents for the skill french."),
