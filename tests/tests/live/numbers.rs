@@ -143,6 +143,26 @@ async fn a_plan_checks_the_areas_of_changes() {
     center.close().await;
 }
 
+// Goal: a load that would leave less than half of a register changes nothing until somebody agrees.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_load_asks_before_a_register_shrinks() {
+    let center = Center::open(Lab::start().await).await;
+    let file = center.lab.file("register.csv");
+    let load = ["callers", "load", "national", file.to_str().unwrap(), "--dial-region", "US"];
+    let lists = || center.tandem(&["callers", "list"])["lists"].clone();
+    fs::write(&file, "2025550100\n2025550101\n2025550102\n").unwrap();
+    center.tandem(&load);
+    let whole = lists();
+
+    fs::write(&file, "2025550143\n").unwrap();
+    let (_, said) = center.refused(&load);
+    assert!(said.contains("would replace the 3 of national") && said.contains("--yes"), "{said}");
+    assert_eq!(lists(), whole);
+    center.tandem(&[&load[..], &["--yes"]].concat());
+    assert_ne!(lists(), whole);
+    center.close().await;
+}
+
 async fn until_calls_are_taken(lab: &Lab) {
     let takes =
         async || Ok(lab.cluster.api(0)?.status_local().await?.nodes[0].takes_calls == "yes");
