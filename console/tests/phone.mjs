@@ -5,21 +5,40 @@ import { browser, CONSOLE, Person, run, until } from "./browser.mjs";
 import { beginShift, giveVoice, hasLines, hears, relaysOf } from "./voices.mjs";
 
 const [nodes, relays] = ["NODE_PIDS", "RELAY_PIDS"].map((name) => process.env[name].split(" ").map(Number));
+const SHOP = "https://shop.example.net";
+const body = `<!doctype html><body><script src="${CONSOLE}/widget.js" data-number="8000"></script>`;
 
 async function visit(site) {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, locale: "en-GB" });
   await giveVoice(context, "visitor");
-  const body = `<!doctype html><body><script src="${CONSOLE}/widget.js" data-number="8000"></script>`;
   await context.route(`${site}/`, (route) => route.fulfill({ contentType: "text/html", body }));
   const { page } = new Person(await context.newPage());
   await page.goto(site);
   return (await page.locator("iframe").elementHandle()).contentFrame();
 }
 
+/** What the site's owner reads in the browser's console about this header. */
+async function complaintsAbout(policy) {
+  const context = await browser.newContext({ ignoreHTTPSErrors: true });
+  const headers = { "Permissions-Policy": policy };
+  await context.route(`${SHOP}/`, (route) => route.fulfill({ contentType: "text/html", headers, body }));
+  const owner = new Person(await context.newPage());
+  await owner.page.goto(SHOP);
+  await context.close();
+  return owner.errors.filter((text) => text.includes("forbids the microphone"));
+}
+
 await run(async () => {
+  // Goal: a site whose header forbids the microphone is told which header allows it.
+  const needed = `microphone=(self "${new URL(CONSOLE).origin}")`;
+  for (const policy of ["microphone=()", "microphone=(self)"]) {
+    assert((await complaintsAbout(policy))[0]?.includes(needed), policy);
+  }
+  assert.deepEqual(await complaintsAbout(needed), []);
+
   const amy = await beginShift("amy", { viewport: { width: 360, height: 740 } });
   await amy.checkPage();
-  const visitor = await visit("https://shop.example.net");
+  const visitor = await visit(SHOP);
   const talks = (agent, name) => Promise.all([hears(agent.page, "visitor"), hears(visitor, name)]);
   await visitor.getByRole("button", { name: "Call us" }).click();
   await amy.press("Answer");
