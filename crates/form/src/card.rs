@@ -55,6 +55,15 @@ pub fn has_card_number(text: &str) -> bool {
     has_plain_card_number(text) || (0..groups.len()).any(|at| begins_card(&groups, at))
 }
 
+/// True for a caller's digits that are a card's number but for the check digit. A mistyped card gives the right one away.
+///
+/// A center whose own numbers have this form must say so anyway, because every tenth of them has a card's check digit.
+#[must_use]
+pub fn has_card_form(digits: &str) -> bool {
+    let digits = digits.as_bytes();
+    card_lengths(digits).iter().any(|length| card_of_length(digits, *length).is_some())
+}
+
 /// True for a card's number that stands by itself, however blanks, dashes or points part it.
 ///
 /// The log's surveys and all stored answers are read by this rule, so it must not change.
@@ -103,16 +112,18 @@ fn begins_card(groups: &[Group<'_>], at: usize) -> bool {
             && own[1..].iter().all(Group::is_joined)
             && (layout.is_empty() || !is_amid_blocks);
         let digits: String = own.iter().map(|group| group.digits).collect();
-        fits && lengths.iter().any(|length| has_card_of_length(digits.as_bytes(), *length))
+        let mut cards =
+            lengths.iter().filter_map(|length| card_of_length(digits.as_bytes(), *length));
+        fits && cards.any(has_check_digit)
     })
 }
 
-/// True when so many of these digits are a card's number, and the others may follow one.
-fn has_card_of_length(digits: &[u8], length: usize) -> bool {
-    let Some((card, behind)) = digits.split_at_checked(length) else { return false };
+/// So many of these digits, if they may be a card's number and the others may follow one.
+fn card_of_length(digits: &[u8], length: usize) -> Option<&[u8]> {
+    let (card, behind) = digits.split_at_checked(length)?;
     // With one more digit, a rare card is as long as an IMEI, a telephone number or a parcel's number.
     let is_other_number = behind.len() == 1 && common_length(card) != Some(length);
-    has_check_digit(card) && may_follow_card(behind) && !is_other_number && !is_timestamp(card)
+    (may_follow_card(behind) && !is_other_number && !is_timestamp(card)).then_some(card)
 }
 
 /// True for a time on the 30th of a month, such as `30012027143000`, which begins as a card of Diners Club does.

@@ -122,8 +122,12 @@ impl VisitSide {
         let digits: String = self.next_digits().collect();
         match &view.card_guard {
             Some(guard) if view.listens == Listens::ToDigits && !digits.is_empty() => {
-                let is_ended = self.waiting.len() > digits.len();
-                guard.check(&digits, if is_ended { Behind::End } else { Behind::NothingYet })
+                let behind = match self.waiting.get(digits.len()) {
+                    None => Behind::NothingYet,
+                    Some((VisitEvent::Key('*'), _)) => Behind::Restart,
+                    Some(_) => Behind::End,
+                };
+                guard.check(&digits, behind)
             }
             _ => CardCheck::Report,
         }

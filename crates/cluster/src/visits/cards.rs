@@ -7,7 +7,7 @@ use tandem_flow::{
     graph::{Action, Secrecy, Step},
     trail::Personal,
 };
-use tandem_form::card::{card_lengths, has_card_number};
+use tandem_form::card::{card_lengths, has_card_form, has_card_number};
 use tandem_routing::{name::Name, versions::SAFE_DEFAULTS_SINCE};
 
 use super::{Visit, VisitState};
@@ -30,6 +30,8 @@ pub struct CardGuard {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Behind {
     NothingYet,
+    /// A `*`, by which the caller begins again.
+    Restart,
     /// Another key, or the end of the time to type.
     End,
 }
@@ -39,7 +41,8 @@ pub enum Behind {
 pub enum CardCheck {
     Report,
     HoldBack,
-    /// They complete a card's number, or go on as one beyond the step's end. The log hears of a wrong input in their place.
+    /// They complete a card's number, go on as one beyond the step's end, or begin one that the caller gives up. The log
+    /// hears of a wrong input in their place.
     Refuse,
 }
 
@@ -56,15 +59,18 @@ impl CardGuard {
                 return CardCheck::Refuse;
             }
         }
+        if behind == Behind::Restart && self.is_amid_card(&all) {
+            return CardCheck::Refuse;
+        }
         let entry = all.get(..self.digits_max).unwrap_or(&all);
         // A card's number waits for its `#` too, which would be a second wrong input.
         let may_go_on = behind == Behind::NothingYet && all.len() <= self.digits_max;
-        if has_card_number(entry) {
+        if has_card_form(entry) {
             return if may_go_on { CardCheck::HoldBack } else { CardCheck::Refuse };
         }
         let is_undecided = |length: usize| match entry.get(..length) {
             // Only the end tells a card with its security code from a longer number.
-            Some(beginning) => entry.len() < self.digits_max && has_card_number(beginning),
+            Some(beginning) => entry.len() < self.digits_max && has_card_form(beginning),
             None => self.typed.0.len() >= ISSUER_DIGITS,
         };
         if may_go_on && card_lengths(entry.as_bytes()).iter().copied().any(is_undecided) {
@@ -72,6 +78,12 @@ impl CardGuard {
         } else {
             CardCheck::Report
         }
+    }
+
+    /// True when these digits begin as a card does, go beyond its issuer, and have not ended the step.
+    fn is_amid_card(&self, digits: &str) -> bool {
+        (ISSUER_DIGITS + 1..self.digits_max).contains(&digits.len())
+            && !card_lengths(digits.as_bytes()).is_empty()
     }
 
     /// True when these digits fill the step, and begin as a card does that is longer. Only what the caller does next tells

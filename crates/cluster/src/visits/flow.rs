@@ -7,7 +7,7 @@ use tandem_flow::{
     trail::{Mark, Personal},
     walk::{Input, Order, Phase, Speech, SpeechEnd, World, prompts},
 };
-use tandem_form::card::has_card_number;
+use tandem_form::card::has_card_form;
 use tandem_routing::{
     Arrival, CallerLeg, Comes,
     command::{Enqueue, Event, Rejection as QueueRejection, Reply as QueueReply},
@@ -54,7 +54,7 @@ impl World for Caller<'_> {
     }
 
     fn refuses_as_card(&self, digits: &str) -> bool {
-        self.refuses_cards && has_card_number(digits)
+        self.refuses_cards && has_card_form(digits)
     }
 }
 

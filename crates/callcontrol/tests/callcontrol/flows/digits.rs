@@ -83,6 +83,26 @@ fn a_card_is_a_wrong_input() {
     }
 }
 
+// Goal: the log hears no more than eight digits of a card that is mistyped, or that the caller gives up with `*`.
+#[test]
+fn a_mistyped_card_is_a_wrong_input() {
+    for keys in ["4111111111111112#", "55555555555454441228#", "411111111111112*"] {
+        let mut world = typing(&long_account(""), "");
+        // Each digit that reaches a slow log stays in sight for a while.
+        world.log_slow = 100;
+        world.type_keys(CAROL, keys, 400);
+        world.expect(20_000, "the input is wrong", |w| {
+            assert!(w.visit().walk.typed.0.len() <= 8, "{keys}");
+            w.did(&Mark::WrongInput) == 1
+        });
+        world.log_slow = 0;
+        world.run(1_000);
+        world.keys("1000#");
+        assert_eq!((account(&mut world).as_str(), world.did(&Mark::WrongInput)), ("1000", 1));
+        world.end();
+    }
+}
+
 // Goal: a step that is too short for a card stores no beginning of one, and takes a customer number that begins alike.
 #[test]
 fn a_short_step_keeps_no_beginning_of_a_card() {
@@ -106,7 +126,8 @@ fn a_short_step_keeps_no_beginning_of_a_card() {
 fn other_long_numbers_are_kept() {
     let taken = r#", "takes_card_like": true"#;
     for (settings, digits) in [
-        ("", "4111111111111112"),
+        (taken, "4111111111111112"),
+        ("", "9111111111111112"),
         ("", "41111111111111"),
         ("", "41111111111111111300"),
         (taken, CARD),
