@@ -415,6 +415,12 @@ impl Core {
             self.media_event(now, leg, &event);
         } else if leg.media.successor.as_ref().is_some_and(|next| next.relay.id == *relay) {
             self.keep_early_event(leg, relay, event);
+        } else if let MediaEvent::Recorded { number, audio } = &event
+            && leg.has_moved_message_from(relay)
+        {
+            // The old session gives up its last words as it ends. The new one must number its first part behind them.
+            self.recorded(leg, *number, audio);
+            self.sync_media(leg);
         } else if let MediaEvent::Dtmf { key, number } = event
             && leg.visit_view().is_none_or(|visit| matches!(visit.listens, Listens::To(_)))
         {

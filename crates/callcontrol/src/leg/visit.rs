@@ -24,6 +24,7 @@ use tandem_flow::{
     play::{Audio, Piece, Play},
     walk::{Answer, HIDDEN},
 };
+use tandem_routing::name::Name;
 
 use super::{AnyLeg, Leg, Stage, TimerKind, facts::Fact};
 use crate::{
@@ -46,6 +47,14 @@ enum Typing {
     /// Part of a number: it chooses nothing in a queue.
     Number,
     Secret,
+}
+
+/// A message that the caller was speaking when their audio moved in order to another relay.
+struct MovedMessage {
+    /// The serial of its playing.
+    serial: u32,
+    /// The relay that has its words up to the move.
+    from: Name,
 }
 
 /// What the owner keeps of a visit.
@@ -73,8 +82,7 @@ pub(crate) struct VisitSide {
     signals_keys: bool,
     /// The playing during which the leg was taken over, if no key had come by INFO until then.
     taken_over_in: Option<u32>,
-    /// The playing whose message the caller was speaking when their audio moved in order to another relay.
-    moved_amid_message: Option<u32>,
+    moved_message: Option<MovedMessage>,
     /// The key that the relay of an adopted leg has yet to report again.
     awaited_witness: Option<u64>,
     /// The last `ask` step that we have asked for.
@@ -279,17 +287,27 @@ impl Leg {
         pieces.any(|piece| matches!(piece, Piece::Record { .. }))
     }
 
-    /// Call this when the audio moves to another relay while the old one still runs.
+    /// Call this before the audio moves to another relay while the old one still runs.
     pub(super) fn carry_message_over(&mut self) {
         let speaking = self.visit_view().filter(|view| view.is_amid_message);
-        self.visit.moved_amid_message = speaking.map(|view| view.play.serial);
+        let from = self.media.relay.id.clone();
+        self.visit.moved_message =
+            speaking.map(|view| MovedMessage { serial: view.play.serial, from });
+    }
+
+    /// True when the caller has left this relay amid the message that they are still speaking.
+    pub(super) fn has_moved_message_from(&self, relay: &Name) -> bool {
+        let Some(moved) = &self.visit.moved_message else { return false };
+        moved.from == *relay
+            && self.visit_view().is_some_and(|view| view.play.serial == moved.serial)
     }
 
     /// A playing as the relay is to get it. A caller who was moved amid their message has noticed nothing and speaks on, and
     /// a relay records nothing until greeting and beep are over. So those are left out.
     pub(super) fn rest_of_playing(&self, play: &Play) -> Play {
         let mut rest = play.clone();
-        if self.visit.moved_amid_message == Some(play.serial) && self.takes_a_message() {
+        let moved = self.visit.moved_message.as_ref();
+        if moved.is_some_and(|moved| moved.serial == play.serial) && self.takes_a_message() {
             rest.pieces.retain(|piece| matches!(piece, Piece::Record { .. }));
         }
         rest

@@ -206,6 +206,26 @@ fn a_message_goes_on_through_a_planned_stop() {
     }
 }
 
+// Goal: the words that the old relay has in no part yet are in the message, wherever in a part a planned stop falls.
+#[test]
+fn a_planned_stop_keeps_the_last_words() {
+    for after_ms in [0, 250] {
+        let [moved_ms, whole_ms] = [true, false].map(|stops| {
+            let mut world = speaking();
+            world.run(after_ms);
+            if stops {
+                world.stop_relay(1, 300);
+            }
+            world.run(4_000);
+            world.keys("#");
+            world.is_hung_up_on();
+            message_reaches_an_agent(&mut world);
+            world.checks.visits.ended.last().unwrap().message.as_ref().unwrap().length_ms()
+        });
+        assert!(moved_ms.abs_diff(whole_ms) < 200, "after {after_ms}: {moved_ms} of {whole_ms} ms");
+    }
+}
+
 // Goal: `#` leads from the greeting to the beep.
 #[test]
 fn the_greeting_is_skipped() {
