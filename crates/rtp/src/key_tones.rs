@@ -30,6 +30,8 @@ const LOW_ABOVE_HIGH_MAX: f32 = 8.0;
 const HIGH_ABOVE_LOW_MAX: f32 = 4.0;
 /// The pair's share of a window's power.
 const SHARE_MIN: f32 = 0.7;
+/// The same for a key under speech. Vowels reach that too, so it counts only while somebody is known to type.
+const SHARE_UNDER_SPEECH_MIN: f32 = 0.1;
 /// In so many windows in a row, a tone of 40 ms begins a press and one of 20 ms does not.
 const WINDOWS_TO_BEGIN: u32 = 4;
 /// So many windows without it end a press: a pause of 40 ms does, and a break of 10 ms does not.
@@ -77,7 +79,7 @@ impl ToneReceiver {
         for byte in packet.payload {
             self.window.push(codec.decode(*byte).into());
             if self.window.len() == WINDOW {
-                ended = self.follow(key_in(&self.window)).or(ended);
+                ended = self.follow(key_in(&self.window, SHARE_MIN)).or(ended);
                 self.window.drain(..STEP);
             }
         }
@@ -122,8 +124,8 @@ impl Held {
     }
 }
 
-/// The key whose two tones fill a window. Goertzel's recurrence gives the power at each frequency.
-fn key_in(window: &[f32]) -> Option<Digit> {
+/// The key whose two tones have this share of a window's power. Goertzel's recurrence gives the power at each frequency.
+fn key_in(window: &[f32], share_min: f32) -> Option<Digit> {
     // In rows of eight, the processor does the sums and the frequencies side by side.
     let mut squares = [0.0_f32; 8];
     for row in window.as_chunks::<8>().0 {
@@ -149,7 +151,7 @@ fn key_in(window: &[f32]) -> Option<Digit> {
     let is_key = low.min(high) >= POWER_MIN
         && low <= high * LOW_ABOVE_HIGH_MAX
         && high <= low * HIGH_ABOVE_LOW_MAX
-        && low + high >= all * SHARE_MIN;
+        && low + high >= all * share_min;
     if is_key { Digit::from_event(*KEYPAD.get(row)?.get(column)?) } else { None }
 }
 
@@ -166,11 +168,15 @@ pub(crate) enum Suspicion {
 pub(crate) struct ToneEraser {
     /// So many samples at the beginning of the next piece belong to a tone.
     carried: usize,
+    /// For so many samples from the beginning of the next piece, a further key is likely.
+    typing: usize,
 }
 
 impl ToneEraser {
     /// The edges of a tone share their windows with something else, so this much goes on both sides.
     const MARGIN: usize = 2 * WINDOW;
+    /// The next key of a number follows within 2 s.
+    const KEYS_APART_MAX: usize = 2_000 * SAMPLES_PER_MS as usize;
     /// So many samples behind a piece decide about its end.
     pub(crate) const LOOKS_AHEAD: usize = Self::MARGIN + WINDOW;
 
@@ -184,9 +190,16 @@ impl ToneEraser {
         let (silence, length) = (Codec::Pcmu.silence(), piece.len());
         let mut until = self.carried;
         piece[..until.min(length)].fill(silence);
-        let key_at = |at: usize| {
+        let key_at = |at: usize, share_min: f32| {
             let bytes: &[u8; WINDOW] = audio.get(at..)?.first_chunk()?;
-            key_in(&bytes.map(|byte| f32::from(Codec::Pcmu.decode(byte))))
+            key_in(&bytes.map(|byte| f32::from(Codec::Pcmu.decode(byte))), share_min)
+        };
+        let keys_beside = |at: usize, share_min: f32| {
+            [at + STEP, at.wrapping_sub(STEP)].map(|beside| key_at(beside, share_min))
+        };
+        let is_under_speech = |at: usize| {
+            let key = key_at(at, SHARE_UNDER_SPEECH_MIN);
+            key.is_some() && keys_beside(at, SHARE_UNDER_SPEECH_MIN) == [key; 2]
         };
         // A gateway cuts a tone off when it has recognised it, and the rest of a tone may still be under way.
         let is_cut_off = |at: usize| {
@@ -196,18 +209,20 @@ impl ToneEraser {
         for at in (0..length + Self::MARGIN).step_by(STEP) {
             let is_one_enough = suspicion == Suspicion::High || is_cut_off(at);
             // A press of 40 ms fills one of every second window, so the others need no look.
-            if !is_one_enough && at % WINDOW != 0 {
-                continue;
-            }
-            let Some(key) = key_at(at) else { continue };
+            let key = if is_one_enough || at % WINDOW == 0 { key_at(at, SHARE_MIN) } else { None };
             // Speech has a key's pair now and then, but hardly in two windows.
-            let mut beside = [at + STEP, at.wrapping_sub(STEP)].into_iter();
-            if is_one_enough || beside.any(|beside| key_at(beside) == Some(key)) {
+            let is_press = key.is_some() && keys_beside(at, SHARE_MIN).contains(&key);
+            if is_press {
+                self.typing = at + Self::KEYS_APART_MAX;
+            }
+            let is_clear = is_press || (is_one_enough && key.is_some());
+            if is_clear || (at < self.typing && is_under_speech(at)) {
                 until = at + WINDOW + Self::MARGIN;
                 piece[at.saturating_sub(Self::MARGIN)..until.min(length)].fill(silence);
             }
         }
         self.carried = until.saturating_sub(length);
+        self.typing = self.typing.saturating_sub(length);
     }
 }
 
@@ -321,5 +336,26 @@ mod tests {
         assert_eq!(heard_in(frames().enumerate().flat_map(|frame| [frame; 2])), "55");
         let is_sent = |(_, frame): &(usize, &[u8])| frame.iter().any(|it| *it != frame[0]);
         assert_eq!(heard_in(frames().filter(is_sent).enumerate()), "55");
+    }
+
+    // Goal: behind a clear key, one under a louder sound is cut out of a recording too. Elsewhere such a sound stays, for it
+    // may be speech.
+    #[test]
+    fn a_key_under_speech_is_erased_while_somebody_types() {
+        let wave = |hz: f32, at: usize| (TAU * hz * (at % 8_000) as f32 / 8e3).sin();
+        let sample = |at: usize| {
+            let is_key = at % 8_000 < 800 && matches!(at / 8_000, 1 | 2 | 5);
+            let key = if is_key { 3e3 * (wave(770.0, at) + wave(1_336.0, at)) } else { 0.0 };
+            let voice = if at < 12_000 { 100.0 } else { 6e3 * wave(300.0, at) };
+            Codec::Pcmu.encode((key + voice) as i16)
+        };
+        let audio: Vec<u8> = (0..48_000).map(sample).collect();
+        let (mut eraser, mut kept) = (ToneEraser::default(), audio.clone());
+        for (number, piece) in kept.chunks_mut(4_000).enumerate() {
+            eraser.erase(piece, &audio[number * 4_000..], Suspicion::Usual);
+        }
+        assert_eq!(kept[8_000..8_800], [Codec::Pcmu.silence(); 800]);
+        assert_eq!(kept[16_000..16_800], [Codec::Pcmu.silence(); 800]);
+        assert_eq!(kept[17_400..], audio[17_400..]);
     }
 }
