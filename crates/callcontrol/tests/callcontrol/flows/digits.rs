@@ -88,14 +88,11 @@ fn a_card_is_a_wrong_input() {
 fn a_mistyped_card_is_a_wrong_input() {
     for keys in ["4111111111111112#", "55555555555454441228#", "411111111111112*"] {
         let mut world = typing(&long_account(""), "");
-        // Each digit that reaches a slow log stays in sight for a while.
-        world.log_slow = 100;
-        world.type_keys(CAROL, keys, 400);
-        world.expect(20_000, "the input is wrong", |w| {
+        world.type_keys(CAROL, keys, 150);
+        world.expect(15_000, "the input is wrong", |w| {
             assert!(w.visit().walk.typed.0.len() <= 8, "{keys}");
             w.did(&Mark::WrongInput) == 1
         });
-        world.log_slow = 0;
         world.run(1_000);
         world.keys("1000#");
         assert_eq!((account(&mut world).as_str(), world.did(&Mark::WrongInput)), ("1000", 1));

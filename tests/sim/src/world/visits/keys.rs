@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use tandem_cluster::visits::{Visit, VisitEvent, VisitReport, VisitState};
 use tandem_flow::walk::{HIDDEN, Phase};
+use tandem_form::card::{card_lengths, has_card_form, has_card_number};
 
 /// Where a press arrived.
 #[derive(Debug, Clone, Copy)]
@@ -104,7 +105,7 @@ impl Keys {
         let first_due = |end: usize| {
             open[..end].iter().skip(earlier).find(|press| is_due(press, before, session))
         };
-        // The owner reports one `*` in place of the presses that complete a card's number.
+        // The owner reports one `*` in place of the presses that complete a card's number, or give one up.
         if report.news == VisitEvent::Key('*')
             && let Some(at) = end_of_card(open, before, report.so_far.key)
         {
@@ -140,12 +141,17 @@ impl Keys {
     }
 }
 
-/// The place of the press with this number, if the presses up to it make the typed digits a card's number.
+/// The place of the press with this number, if the presses up to it make the typed digits a card's number, right or
+/// mistyped, or give one up behind its issuer's eight digits.
 fn end_of_card(open: &[Press], visit: &Visit, number: u64) -> Option<usize> {
     let at = open.iter().rposition(|press| press.reached.is_some_and(|it| it.number == number))?;
     let mut entry = visit.walk.typed.0.clone();
     entry.extend(open[..=at].iter().map(|press| press.key));
-    tandem_form::card::has_card_number(&entry).then_some(at)
+    let digits = entry.strip_suffix(['#', '*']).unwrap_or(&entry);
+    let is_number = digits.bytes().all(|key| key.is_ascii_digit());
+    let is_given_up =
+        entry.ends_with('*') && digits.len() > 8 && !card_lengths(digits.as_bytes()).is_empty();
+    (has_card_number(&entry) || is_number && (has_card_form(digits) || is_given_up)).then_some(at)
 }
 
 /// True for a press that is meant for the visit's step, during its playing, in the session that the call still has.
