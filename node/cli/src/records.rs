@@ -175,7 +175,7 @@ pub(super) async fn run(session: &Session, form: Form, command: Command) -> Resu
                 );
             }
             output::say(
-                "note: earlier backups have the caller until they expire; registers and the list of emergency calls are not changed",
+                "note: earlier backups have the caller until they expire, and an archive until the next `tandem recording archive`; exports, archived recordings that have expired in the cluster, registers and the list of emergency calls are not changed",
             );
             if !reply.other_numbers.is_empty() {
                 output::say(&format!(
