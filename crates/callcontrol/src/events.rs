@@ -251,6 +251,9 @@ impl Core {
         if leg.is_our_refer(client_tx) {
             return self.refer_answered(now, leg, response);
         }
+        if inviting == Some(client_tx) {
+            leg.trunk.delivery.note_response(response);
+        }
         if self.invites_again(now, leg, client_tx, response) {
             return;
         }

@@ -21,8 +21,9 @@ use tandem_sip::{
 };
 
 use super::{
-    Ending, Heard, Leg, SipLeg, Stage, TimerKind, admission::leg_transport, facts::Fact,
-    progress::Provisionals, record, refer::dialled, returning::Returning, ring::hop_of,
+    Ending, Heard, Leg, SipLeg, Stage, TimerKind, admission::leg_transport, delivery::Delivery,
+    facts::Fact, progress::Provisionals, record, refer::dialled, returning::Returning,
+    ring::hop_of,
 };
 use crate::{
     core::Core,
@@ -45,6 +46,7 @@ pub(crate) struct TrunkSide {
     pub(crate) emergency: Option<Box<EmergencyInvite>>,
     pub(super) screening: super::screening::Step,
     dialling: Option<Box<Dialling>>,
+    pub(crate) delivery: Delivery,
     pub(crate) provisionals: Provisionals,
     pub(super) returning: Option<Box<Returning>>,
     /// Our latest re-INVITE, REFER or BYE, which the carrier may challenge.

@@ -7,6 +7,7 @@ pub(crate) mod accept;
 pub(crate) mod admission;
 pub(crate) mod asks;
 pub(crate) mod contested;
+pub(crate) mod delivery;
 pub(crate) mod dial;
 pub(crate) mod early;
 pub(crate) mod encryption;

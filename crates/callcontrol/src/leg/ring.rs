@@ -39,6 +39,7 @@ use super::{
     AnyLeg, CancelledFor, Ending, Heard, HeldAck, Invite, Kind, Leg, MediaSide, Reach, SipLeg,
     SipSide, Stage, TimerKind,
     admission::{media_at, sip_transport},
+    delivery::is_refusal_by_trunk,
     encryption::Socket,
     facts::Fact,
     passing, record,
@@ -127,6 +128,7 @@ impl Core {
         let hop = hop_of(self, leg);
         match self.sip.send_request(now.instant, request.clone(), &hop, leg.owner) {
             Ok(client_tx) => {
+                leg.trunk.delivery.note_invite();
                 self.expect_reaction(now, leg);
                 self.watch_trunk(now, leg);
                 // The time that earlier addresses have taken was no ring.
@@ -441,6 +443,9 @@ impl Core {
             (None, Some(487)) => DeclineCause::NotAnswered,
             (None, Some(486 | 600)) => DeclineCause::Busy,
             (None, Some(480 | 603)) => DeclineCause::Refused,
+            (None, Some(status)) if is_refusal_by_trunk(status) => {
+                leg.cause_of_fault(DeclineCause::DeviceFailed)
+            }
             (None, _) => DeclineCause::DeviceFailed,
         };
         self.note(Note::PhoneFailed { leg: leg.id, status });
@@ -459,7 +464,8 @@ impl Core {
         self.note(Note::PhoneFailed { leg: leg.id, status: status.map(StatusCode::code) });
         leg.stage = Stage::Over;
         self.release_media(leg);
-        self.tell(leg, Fact::Failed(DeclineCause::DeviceFailed));
+        let cause = leg.cause_of_fault(DeclineCause::DeviceFailed);
+        self.tell(leg, Fact::Failed(cause));
     }
 
     /// This node cannot make the phone ring, which is no fault of the phone or its agent.
@@ -468,7 +474,8 @@ impl Core {
         self.note(Note::PhoneNotRung { leg: leg.id });
         leg.stage = Stage::Over;
         self.release_media(leg);
-        self.tell(leg, Fact::Failed(DeclineCause::NodeFailed));
+        let cause = leg.cause_of_fault(DeclineCause::NodeFailed);
+        self.tell(leg, Fact::Failed(cause));
     }
 
     /// A call to a lead waits for a slow carrier, which would otherwise ring them for a moment before our CANCEL.

@@ -315,6 +315,46 @@ fn a_broken_trunk_closes_no_lead() {
     }
 }
 
+fn try_numbers(world: &World) -> Vec<u8> {
+    world.dialling.disk.records("spring").iter().map(|record| record.try_number).collect()
+}
+
+// Goal: a call that the trunk refuses before any ringing is no try of the lead or of the person. The next one follows after
+// the pause, and gets through when the trunk is back.
+#[test]
+fn a_call_that_reached_nobody_is_no_try() {
+    for status in [403, 407, 503] {
+        let mut world = center();
+        world.ua(OUTSIDE).plan.invited = Reaction::Rejects(100, status);
+        let settings =
+            r#""flow": "note", "tries_max": 1, "day_tries_max": 1, "retry_failed_ms": 20000"#;
+        start_without_agents(&mut world, settings, vec![lead(&[ANN])]);
+        world.run(30_000);
+        assert_eq!((results(&world), open_leads(&world)), (vec!["failed"; 2], 1), "{status}");
+        world.ua(OUTSIDE).plan.invited = Reaction::Rejects(100, 486);
+        world.run(60_000);
+        assert_eq!((try_numbers(&world), open_leads(&world)), (vec![0, 0, 1], 0), "{status}");
+    }
+}
+
+// Goal: a call that may have rung stays a try (K1), after a 503 behind a 180 as after a status that leaves it open.
+#[test]
+fn a_failed_call_that_may_have_rung_is_a_try() {
+    for (first, status) in
+        [(Reaction::Answers(100, 3_000), 503), (Reaction::Rejects(3_000, 504), 504)]
+    {
+        let mut world = center();
+        world.ua(OUTSIDE).plan.invited = first;
+        let settings = r#""flow": "note", "tries_max": 1, "retry_failed_ms": 1000"#;
+        start_without_agents(&mut world, settings, vec![lead(&[ANN])]);
+        world.expect(5_000, "the lead is called", |world| called(world) == 1);
+        world.ua(OUTSIDE).plan.invited = Reaction::Rejects(3_000, status);
+        world.run(20_000);
+        assert_eq!(results(&world), ["failed"], "{status}");
+        assert_eq!((try_numbers(&world), open_leads(&world)), (vec![1], 0), "{status}");
+    }
+}
+
 // Goal: a campaign leaves a part of the tenant's calls to its agents.
 #[test]
 fn a_campaign_leaves_room() {

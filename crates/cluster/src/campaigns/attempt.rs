@@ -148,6 +148,8 @@ pub enum Stage {
     Cancelled,
     /// The person or their machine speaks, and hears the message or the flow when they have finished.
     Greeting,
+    /// Its call has surely reached nobody, and is no try. The command that says so also ends the attempt.
+    Undelivered(Cover),
 }
 
 /// The call of an attempt.
@@ -204,9 +206,16 @@ impl Attempt {
     #[must_use]
     pub const fn kept_agent(&self) -> Option<AgentId> {
         match self.stage {
-            Stage::Preview(agent) | Stage::Ringing(Cover::Reserved(agent)) => Some(agent),
+            Stage::Preview(agent)
+            | Stage::Ringing(Cover::Reserved(agent))
+            | Stage::Undelivered(Cover::Reserved(agent)) => Some(agent),
             _ => None,
         }
+    }
+
+    /// True when the person's phone may have rung.
+    pub(super) const fn is_a_try(&self) -> bool {
+        self.call.is_some() && !matches!(self.stage, Stage::Undelivered(_))
     }
 
     /// True while only the limit's allowance stands between it and an abandoned call.

@@ -59,7 +59,9 @@ impl Attempt {
     /// The lead's progress with this attempt, unless no try and no number is left.
     fn progress_after(&self, rules: &CampaignRules, result: AttemptResult) -> Option<Progress> {
         let (mut progress, count) = (self.progress, self.lead.numbers.len());
-        progress.tries += 1;
+        if self.is_a_try() {
+            progress.tries += 1;
+        }
         // A person who has answered is called at the same number again.
         let is_reached = result == AttemptResult::Abandoned;
         progress.next =
@@ -142,8 +144,10 @@ impl Machine {
         let stored = self.attempts.remove(&row.id).expect("the attempt runs");
         self.index.remove_attempt(stored);
         self.release_agent(&row, events);
-        let had_agent_in_vain =
-            matches!(row.stage, Stage::Summoning | Stage::Ringing(_) | Stage::Connecting);
+        let had_agent_in_vain = matches!(
+            row.stage,
+            Stage::Summoning | Stage::Ringing(_) | Stage::Connecting | Stage::Undelivered(_)
+        );
         if had_agent_in_vain && let Some(agent) = row.agent {
             self.queue.shorten_wrap_up(agent, Millis(FAILED_CALL_WRAP_UP_MS));
         }
@@ -163,7 +167,8 @@ impl Machine {
             | Stage::Summoning
             | Stage::Lost
             | Stage::Hearing
-            | Stage::Cancelled => {}
+            | Stage::Cancelled
+            | Stage::Undelivered(_) => {}
         }
         let rules = self.campaign_rules(row.tenant, &row.campaign).clone();
         let mut campaign = self
@@ -257,7 +262,7 @@ impl Machine {
             attempt: row.id,
             lead: row.lead_id,
             person: person(&row.lead, row.place),
-            try_number: row.call.map_or(0, |_| row.progress.tries + 1),
+            try_number: if row.is_a_try() { row.progress.tries + 1 } else { 0 },
             began: row.began,
             mode: rules.mode.word().to_owned(),
             shown: row.call.map(|_| row.shown.clone()),
@@ -305,6 +310,7 @@ impl Machine {
         *campaign.results.entry(record.result).or_default() += 1;
         self.store(Stored::record(self.group, tenant, &name, record.attempt), record);
         // A call has written these rows before, but an erasure may have taken them meanwhile, and the next must find the record.
+        // A call that has reached nobody hereby leaves the person's tries too.
         let began = (record.try_number > 0).then_some(record.began);
         let mention = Try {
             kept: record.kept,

@@ -74,9 +74,10 @@ impl Machine {
     pub(crate) fn note_for_attempt(&mut self, proposer: Owner, command: &Command, age: Millis) {
         let Some(report) = news_in(command) else { return };
         let Some(mut row) = self.attempt_of_leg(report.leg).cloned() else { return };
-        if !matches!(row.stage, Stage::Ringing(_)) || self.owned(proposer, &report).is_err() {
-            return;
-        }
+        let Stage::Ringing(cover) = row.stage else { return };
+        let Ok(leg) = self.owned(proposer, &report) else { return };
+        // The owner of a leg that is ending no longer sees that it is a lead's.
+        let is_inviting = leg.phase == LegPhase::Inviting;
         let (now, call) = (self.now(), row.call.as_mut().expect("it was found by its leg"));
         match report.fact {
             News::Rings => {
@@ -99,6 +100,12 @@ impl Machine {
             }
             News::Failed(DeclineCause::NotAnswered) => {
                 row.result = Some(AttemptResult::NotAnswered)
+            }
+            News::Failed(DeclineCause::NodeFailed)
+                if is_inviting && call.rings_since.is_none() && self.has_campaign_guards() =>
+            {
+                row.result = Some(AttemptResult::Failed);
+                row.stage = Stage::Undelivered(cover);
             }
             News::Failed(DeclineCause::DeviceFailed | DeclineCause::NodeFailed) => {
                 row.result = Some(AttemptResult::Failed)

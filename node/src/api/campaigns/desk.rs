@@ -77,7 +77,11 @@ impl Api {
             Stage::Talking => ("talking", None),
             // The flow has led them into the agent's queue.
             Stage::Hearing => (OTHER_CALL, None),
-            Stage::Lost | Stage::Waiting | Stage::Greeting | Stage::Cancelled => return None,
+            Stage::Lost
+            | Stage::Waiting
+            | Stage::Greeting
+            | Stage::Cancelled
+            | Stage::Undelivered(_) => return None,
         };
         Some(api::DeskLead {
             contact: row.contact.to_string(),

@@ -74,7 +74,11 @@ fn shown(
     for attempt in machine.attempts_of(row.id) {
         match attempt.stage {
             Stage::Preview(_) => previewed += 1,
-            Stage::Summoning | Stage::Ringing(_) | Stage::Lost | Stage::Cancelled => ringing += 1,
+            Stage::Summoning
+            | Stage::Ringing(_)
+            | Stage::Lost
+            | Stage::Cancelled
+            | Stage::Undelivered(_) => ringing += 1,
             Stage::Waiting
             | Stage::Connecting
             | Stage::Talking

@@ -79,6 +79,7 @@ impl World {
         let Some(process) = node.process.as_ref().map(|process| process.number) else { return };
         let transport = if self.speaks_tls(from) { Transport::Tls } else { Transport::Udp };
         let source = Flow { transport, ..Flow::udp(local, from) };
+        self.checks.campaigns.arrived(&bytes);
         self.input(id, process, NodeInput::Plain(node::received(source, &bytes)));
     }
 
@@ -121,6 +122,7 @@ impl World {
         if let Some(process) = process {
             let connection = Some(ConnectionId(conn));
             let source = Flow { transport: Transport::Tcp, local, remote, connection };
+            self.checks.campaigns.arrived(&bytes);
             let input = NodeInput::Plain(node::received(source, &bytes));
             self.input(known.node, process, input);
         }

@@ -9,7 +9,7 @@ use tandem_cluster::{
         dialler::FAILURES_MAX,
         lead::{LeadId, RetryPlace},
         reading::Disk as _,
-        stored::Stored,
+        stored::{Record, Stored},
     },
     history::shelves::Shelf,
     ids::{ContactId, LegId, Ordinal},
@@ -35,6 +35,24 @@ struct Call {
     /// The clocks of all nodes when its last INVITE first left.
     invited: Vec<u64>,
     branches: BTreeSet<String>,
+    /// Those of its INVITEs that the trunk has refused or sent elsewhere.
+    refused: BTreeSet<String>,
+    /// True once a response has shown a node that an INVITE got further than the trunk.
+    has_passed: bool,
+}
+
+impl Call {
+    /// By the wire alone. An INVITE without a refusal may have reached the person.
+    fn may_have_rung(&self) -> bool {
+        self.has_passed || !self.branches.is_subset(&self.refused)
+    }
+
+    /// Every call is a try, unless both the wire and its record say that it has reached nobody.
+    fn is_a_try(&self, disk: &Disk) -> bool {
+        let key = Stored::record(GROUP, TENANT, &self.row.campaign, self.row.id);
+        let Ok(record) = disk.value::<Record>(&key);
+        self.may_have_rung() || record.is_none_or(|record| record.try_number > 0)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -100,6 +118,8 @@ impl Judge {
                         dialled_by: None,
                         invited: Vec::new(),
                         branches: BTreeSet::new(),
+                        refused: BTreeSet::new(),
+                        has_passed: false,
                     },
                 );
             }
@@ -116,6 +136,27 @@ impl Judge {
             }
         }
         wrong
+    }
+
+    /// These bytes have arrived at a node. A 180 that the network has lost is not seen here, because no node could heed it.
+    pub(in crate::world) fn arrived(&mut self, bytes: &[u8]) {
+        if self.calls.is_empty() {
+            return;
+        }
+        let Ok(response) = Msg::parse(bytes) else { return };
+        let leg = tandem_callcontrol::leg_named_in(response.call_id().as_bytes());
+        let Some(call) = leg.and_then(|leg| self.calls.get_mut(&leg)) else { return };
+        if response.is_request() || response.method() != "INVITE" {
+            return;
+        }
+        let branch = response.branch();
+        match response.status() {
+            // An INVITE has one final response, and what comes behind that is a late copy.
+            _ if call.refused.contains(&branch) => {}
+            100 => {}
+            300..=302 | 401..=403 | 407 | 422 | 503 => _ = call.refused.insert(branch),
+            _ => call.has_passed = true,
+        }
     }
 
     fn note_closings(&mut self, machine: &Machine, applied: &Applied) {
@@ -147,8 +188,8 @@ impl Judge {
         let earlier: Vec<&Attempt> = self
             .calls
             .values()
+            .filter(|other| is_same_person(row, &other.row) && other.is_a_try(disk))
             .map(|call| &call.row)
-            .filter(|other| is_same_person(row, other))
             .collect();
         object(
             earlier
@@ -327,13 +368,16 @@ pub fn at_rest(world: &World) -> Vec<String> {
             (disk.records(campaign.name.as_str()), machine.campaign_rules(TENANT, &campaign.name));
         let calls =
             world.checks.campaigns.calls.values().filter(|call| call.row.campaign == campaign.name);
-        for Call { row, .. } in calls.filter(|call| {
-            records.iter().all(|record| record.attempt != call.row.id || record.try_number == 0)
-        }) {
-            wrong.push(format!(
-                "K1: a call to lead {} of {} has no record",
-                row.lead_id.0, row.campaign
-            ));
+        for call in calls {
+            let what = match records.iter().find(|record| record.attempt == call.row.id) {
+                None => "has no record",
+                Some(record) if record.try_number == 0 && call.may_have_rung() => {
+                    "may have rung, and is no try"
+                }
+                Some(_) => continue,
+            };
+            let lead = call.row.lead_id.0;
+            wrong.push(format!("K1: a call to lead {lead} of {} {what}", campaign.name));
         }
         let is_open = |lead: &LeadId| {
             disk.value(&Stored::closed(GROUP, campaign.id, *lead)) != Ok(Some(true))
