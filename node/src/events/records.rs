@@ -575,6 +575,7 @@ fn unreached(why: Unreached) -> &'static str {
         Unreached::NotCalled => "not-called",
         Unreached::AgentGone => "agent-gone",
         Unreached::OwnerLost => "node-lost",
+        Unreached::Blocked => "blocked",
     }
 }
 

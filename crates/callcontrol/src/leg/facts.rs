@@ -41,7 +41,7 @@ pub(crate) enum Fact {
     Unwanted,
     /// They say so as they hang up.
     HangsUpAsUnwanted,
-    /// A filter in the network has blocked our call to a lead.
+    /// A filter in the network has blocked our call to a person outside.
     Blocked,
     /// Dialog or media changed, or more numbers are needed.
     Report,

@@ -450,11 +450,8 @@ impl Core {
         };
         self.note(Note::PhoneFailed { leg: leg.id, status });
         // The log knows of blocked calls since the machine version in which it takes opt-outs.
-        let is_blocked = status == Some(REJECTED)
-            && leg
-                .view
-                .as_ref()
-                .is_some_and(|view| view.sip.may_opt_out && view.sip.shortest_ring.is_some());
+        let is_blocked =
+            status == Some(REJECTED) && leg.view.as_ref().is_some_and(|view| view.sip.may_opt_out);
         self.tell(leg, if is_blocked { Fact::Blocked } else { Fact::Failed(cause) });
     }
 

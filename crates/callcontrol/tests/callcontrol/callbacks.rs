@@ -118,6 +118,20 @@ fn a_caller_is_not_reached() {
     }
 }
 
+// Goal: a callback that a filter blocks with 608 is not tried again, although its queue allows another try.
+#[test]
+fn a_blocked_callback_is_not_tried_again() {
+    let mut world = promised(2);
+    world.ua(CAROL).plan.invited = Reaction::Rejects(300, 608);
+    let before = world.see(CAROL).calls.len();
+    world.add_agent("amy", 2);
+    world.expect(60_000, "it is given up", |w| contact(w).is_none());
+    assert_eq!(world.see(CAROL).calls.len(), before + 1);
+    assert_eq!(world.checks.judge.counts().ended.get(&EndReason::NotReached), Some(&1));
+    world.run(120_000);
+    assert_at_rest(&world);
+}
+
 // Goal: the loss of the node that calls loses no callback, and never do two nodes call at once: her phone is
 // told that the call is over, and rings again after the pause.
 #[test]

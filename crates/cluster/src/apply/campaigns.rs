@@ -2,6 +2,7 @@
 
 use tandem_routing::{
     command::{DeclineCause, Event},
+    entity::Unreached,
     name::CallerNumber,
 };
 
@@ -47,7 +48,7 @@ impl Machine {
         Ok(reply)
     }
 
-    /// Only the attempt notes the cause. For its leg and its agent, the call has failed like any other.
+    /// Neither an attempt nor a callback calls that number again. For its leg and its agent, the call has failed like any other.
     pub(crate) fn call_is_blocked(
         &mut self,
         proposer: Owner,
@@ -55,7 +56,7 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         let failed = LegFact { leg: fact.leg, epoch: fact.epoch, fact: DeclineCause::DeviceFailed };
-        self.leg_failed(proposer, &failed, events)
+        self.leg_failed_as(proposer, &failed, Unreached::Blocked, events)
     }
 
     pub(crate) fn hangs_up_as_unwanted(

@@ -198,6 +198,17 @@ impl Machine {
         fact: &LegFact<DeclineCause>,
         events: &mut Vec<Event>,
     ) -> Outcome {
+        self.leg_failed_as(proposer, fact, fact.fact.into(), events)
+    }
+
+    /// The same, with the reason that counts if the leg has called a caller.
+    pub(super) fn leg_failed_as(
+        &mut self,
+        proposer: Owner,
+        fact: &LegFact<DeclineCause>,
+        why: Unreached,
+        events: &mut Vec<Event>,
+    ) -> Outcome {
         let leg = self.owned(proposer, fact)?;
         let unanswered = matches!(
             leg.phase,
@@ -211,7 +222,7 @@ impl Machine {
         match leg.role {
             _ if self.rings_as_third(&leg) => self.third_failed(leg.contact, events),
             LegRole::Agent { offer, .. } => self.decline(offer, leg.contact, fact.fact, events),
-            LegRole::Caller => self.caller_not_reached(&leg, fact.fact.into(), events),
+            LegRole::Caller => self.caller_not_reached(&leg, why, events),
             LegRole::Outside | LegRole::SecondCall { .. } | LegRole::Supervisor { .. } => {}
         }
         Ok(Reply::Done)

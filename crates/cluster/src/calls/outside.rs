@@ -45,7 +45,10 @@ impl From<Unreached> for CallResult {
         match why {
             Unreached::NotAnswered => Self::NotAnswered,
             Unreached::Refused | Unreached::Busy => Self::Busy,
-            Unreached::Unreachable | Unreached::NotCalled | Unreached::OwnerLost => Self::Failed,
+            Unreached::Unreachable
+            | Unreached::NotCalled
+            | Unreached::OwnerLost
+            | Unreached::Blocked => Self::Failed,
             Unreached::AgentGone => Self::Cancelled,
         }
     }

@@ -85,7 +85,7 @@ pub enum OutgoingCommand {
     Unwanted(LegFact<()>),
     /// The person has answered, and says the same as they hang up. The leg's end follows.
     HangsUpAsUnwanted(LegFact<()>),
-    /// A filter in the network has blocked this call to a lead. The leg is over.
+    /// A filter in the network has blocked this call to a person outside. The leg is over.
     Blocked(LegFact<()>),
 }
 

@@ -219,7 +219,7 @@ impl State {
         let tries = callback.tries.saturating_add(u8::from(why.is_a_try()));
         events.push(Event::CallbackFailed { contact: id, agent, why });
         self.add_work(WorkItem::Rematch);
-        if tries >= rule.tries {
+        if tries >= rule.tries || why == Unreached::Blocked {
             // The contact is live, so this cannot be refused.
             if let Err(rejection) = self.end_without_match(id, EndReason::NotReached, events) {
                 debug_assert!(false, "{rejection}");

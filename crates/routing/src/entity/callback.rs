@@ -34,6 +34,8 @@ pub enum Unreached {
     AgentGone,
     /// The node that called them was lost. Their phone may have rung.
     OwnerLost,
+    /// A filter in the network has blocked the call, and would block the next one too.
+    Blocked,
 }
 
 impl Unreached {

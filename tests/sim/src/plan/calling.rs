@@ -104,7 +104,10 @@ pub(super) fn deeds(chance: &mut Chance) -> Vec<Step> {
     let (calls, which) = (Deed::Calls { agent, number, node }, chance.below(8));
     let action = |deed| Action::Dial { deed };
     let actions = match chance.below(12) {
-        0 => vec![action(Deed::Outside(pick(chance, &[200, 200, 200, 0, 486, 404, 503])))],
+        0 => {
+            let given_up = if which < 4 { 404 } else { 608 };
+            vec![action(Deed::Outside(pick(chance, &[200, 200, 200, 0, 486, given_up, 503])))]
+        }
         1 => vec![action(Deed::CallerPresses(format!("*{}{colleague}#", 1 + chance.below(2))))],
         2 => vec![Action::Wish {
             which,

@@ -172,7 +172,10 @@ fn deeds(chance: &mut Chance) -> Vec<Step> {
             after: pick(chance, &[50, 800, 3_000, 5_900]),
             talk: pick(chance, &[300, 2_000, 9_000]),
         },
-        4..7 => Deed::PeopleRefuse(pick(chance, &[0, 0, 486, 404, 503, 607])),
+        4..7 => {
+            let given_up = if which < 4 { 404 } else { 608 };
+            Deed::PeopleRefuse(pick(chance, &[0, 0, 486, given_up, 503, 607]))
+        }
         7 => Deed::Switches { campaign: chance.below(2) as usize, runs: chance.per_mille(750) },
         8..11 => Deed::Decides,
         11 => Deed::Skips,
