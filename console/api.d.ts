@@ -264,7 +264,7 @@ export interface LoadRegisterRequest { tenant: string; idempotency_key: string; 
 export interface ImportCallersRequest { file: string; encoding: string; sheet: string; columns: string[]; tenant: string; list: string; idempotency_key: string; }
 export interface ImportRegisterRequest { file: string; encoding: string; sheet: string; columns: string[]; tenant: string; list: string; idempotency_key: string; date_utc_ms: number; dial_region: string; keep_earlier: boolean; skip_unreadable: boolean; }
 export interface FileReply { columns: FileColumn[]; values: ColumnValue[]; added: number; changed: number; removed: number; unchanged: number; left_out: number; notes: string[]; }
-export interface RegisterBegin { list: string; date_utc_ms: number; changed_areas: number[]; }
+export interface RegisterBegin { list: string; date_utc_ms: number; changed_areas: number[]; numbers: number; }
 export interface RegisterPart { after: number; numbers: number[]; }
 export interface RegisterFinish { keep_earlier: boolean; }
 export interface LoadRegisterReply { load: number; }

@@ -11,10 +11,12 @@ use tandem_node::{
 };
 use tandem_numbers::{Plan, Reader};
 use tandem_proto::api::v1::{self as api, load_register_request::Step};
+use tandem_routing::name::Name;
+use tonic::{Code, Response};
 
 use super::{
     CliError,
-    connect::Session,
+    connect::{ApiChannel, Session},
     import::{self, Importing, Understood},
     output::{self, Form},
     register_files::{self, Register},
@@ -58,7 +60,7 @@ fn date(text: &str) -> Result<Date, String> {
         .trim()
         .parse()
         .map_err(|_| "write the year, the month and the day, as 2026-12-01".to_owned())?;
-    // The plan of a whole register asks no node about it. The day may have begun earlier in the east.
+    // A node of 0.4.0 does not check the date of a plan. The day may have begun earlier in the east.
     if date
         .yesterday()
         .is_ok_and(|before| before > TimeZone::UTC.to_datetime(Timestamp::now()).date())
@@ -68,17 +70,30 @@ fn date(text: &str) -> Result<Date, String> {
     Ok(date)
 }
 
-/// Only a node knows of which areas a list has a register. A whole register needs none, so its plan works with nodes of 0.4.0 too.
-async fn check_areas(session: &Session, begin: api::RegisterBegin) -> Result<(), CliError> {
-    if begin.changed_areas.is_empty() {
-        return Ok(());
-    }
+/// Only a node knows of which areas a list has a register, and how much room the registers have left.
+async fn check(session: &Session, begin: api::RegisterBegin) -> Result<(), CliError> {
+    // A node's refusal of the name would look like that of a node of 0.4.0 below.
+    begin.list.parse::<Name>().map_err(|error| CliError::Local(format!("list: {error}")))?;
+    let is_whole = begin.changed_areas.is_empty();
     let request = api::LoadRegisterRequest {
         tenant: session.tenant(),
         step: Some(Step::Check(begin)),
         ..api::LoadRegisterRequest::default()
     };
-    session.look(&request, CallersClient::load_register).await.map(drop)
+    let ask = async |client: &mut CallersClient<ApiChannel>, request: api::LoadRegisterRequest| {
+        match client.load_register(request).await {
+            // A node of 0.4.0 does not know this step, but can load a whole register.
+            Err(status) if is_whole && status.code() == Code::InvalidArgument => {
+                output::say(&format!(
+                    "the load may still be refused, because the node has not checked it: {}",
+                    status.message()
+                ));
+                Ok(Response::new(api::LoadRegisterReply::default()))
+            }
+            reply => reply,
+        }
+    };
+    session.look(&request, ask).await.map(drop)
 }
 
 impl Load {
@@ -131,9 +146,10 @@ impl Load {
             list: self.list.clone(),
             date_utc_ms,
             changed_areas: Vec::from_iter(changed_areas),
+            numbers: numbers.len() as u64,
         };
         if self.importing.dry_run {
-            check_areas(session, begin).await?;
+            check(session, begin).await?;
             let removed = if self.add { 0 } else { before };
             let mut details = vec![format!(
                 "{} numbers of {date} would be loaded into {}{read_as}",

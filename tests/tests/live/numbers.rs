@@ -163,6 +163,26 @@ async fn a_load_asks_before_a_register_shrinks() {
     center.close().await;
 }
 
+// Goal: the plan of a register is refused for a limit of the log, as its load is.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_foresees_too_many_loads() {
+    let center = Center::open(Lab::start().await).await;
+    let file = center.lab.file("register.csv");
+    let load =
+        ["callers", "load", "national", file.to_str().unwrap(), "--dial-region", "US", "--add"];
+    let plan = [&load[..], &["--dry-run"]].concat();
+    fs::write(&file, "2025550100\n2025550101\n").unwrap();
+    center.tandem(&plan);
+    for _ in 0..tandem_cluster::limits::REGISTER_LOADS_MAX {
+        center.tandem(&load);
+    }
+    for words in [&plan[..], &load[..]] {
+        let (_, said) = center.refused(words);
+        assert!(said.contains("loads of registers"), "{said}");
+    }
+    center.close().await;
+}
+
 async fn until_calls_are_taken(lab: &Lab) {
     let takes =
         async || Ok(lab.cluster.api(0)?.status_local().await?.nodes[0].takes_calls == "yes");

@@ -169,6 +169,37 @@ impl Block {
     }
 }
 
+impl Register {
+    /// True for an unfinished load of this list, whose place a new one takes.
+    fn is_broken_off(&self, tenant: TenantId, list: &Name) -> bool {
+        self.tenant == tenant && self.list == *list && self.next.is_some()
+    }
+}
+
+/// Whether so many further numbers of this tenant fit beside these loads.
+fn check_room_for_numbers<'a>(
+    loads: impl Iterator<Item = &'a Register>,
+    tenant: TenantId,
+    count: u64,
+) -> Result<(), Rejection> {
+    let (mut of_tenant, mut of_all) = (0_u64, 0_u64);
+    for row in loads {
+        of_all += row.numbers;
+        if row.tenant == tenant {
+            of_tenant += row.numbers;
+        }
+    }
+    for (held, limit, whose) in
+        [(of_tenant, REGISTERED_PER_TENANT_MAX, "one tenant's"), (of_all, REGISTERED_MAX, "all")]
+    {
+        if held.saturating_add(count) > limit {
+            let what = format!("numbers in {whose} registers");
+            return Err(Rejection::LimitReached { what, limit });
+        }
+    }
+    Ok(())
+}
+
 impl Machine {
     /// All loads of all tenants, also those that are not whole yet.
     #[must_use]
@@ -255,18 +286,31 @@ impl Machine {
         Ok(Reply::Done)
     }
 
+    /// Tells a plan whether the log would take a new load of so many numbers into this list now.
+    ///
+    /// # Errors
+    /// The limit that the load would meet.
+    pub fn foresee_load(&self, tenant: TenantId, list: &Name, count: u64) -> Result<(), Rejection> {
+        self.check_room_for_load(tenant, list)?;
+        let staying = self.registers.iter().filter(|row| !row.is_broken_off(tenant, list));
+        check_room_for_numbers(staying, tenant, count)
+    }
+
+    fn check_room_for_load(&self, tenant: TenantId, list: &Name) -> Result<(), Rejection> {
+        let staying = self.registers_of(tenant).filter(|row| !row.is_broken_off(tenant, list));
+        if staying.count() >= REGISTER_LOADS_MAX {
+            let what = "loads of registers for one tenant".to_owned();
+            return Err(Rejection::LimitReached { what, limit: REGISTER_LOADS_MAX as u64 });
+        }
+        Ok(())
+    }
+
     fn begin_load(&mut self, tenant: TenantId, list: &Name, date: UtcMillis) -> Outcome {
         if tenant != TenantId::DEFAULT && !self.queue.tenants().contains(&tenant) {
             return Err(Rejection::LoadMustRun);
         }
-        let is_broken_off =
-            |row: &Register| (row.tenant, &row.list) == (tenant, list) && row.next.is_some();
-        if self.registers_of(tenant).filter(|row| !is_broken_off(row)).count() >= REGISTER_LOADS_MAX
-        {
-            let what = "loads of registers for one tenant".to_owned();
-            return Err(Rejection::LimitReached { what, limit: REGISTER_LOADS_MAX as u64 });
-        }
-        self.forget_registers(is_broken_off);
+        self.check_room_for_load(tenant, list)?;
+        self.forget_registers(|row| row.is_broken_off(tenant, list));
         let id = self.queue.counters().ordinal;
         self.registers.insert(Register {
             tenant,
@@ -296,19 +340,7 @@ impl Machine {
             next = block.last + 1;
         }
         let count: u64 = new.iter().map(|block| block.steps.len() as u64).sum();
-        let of_tenant: u64 = self.registers_of(key.0).map(|row| row.numbers).sum();
-        let of_all: u64 = self.registers.iter().map(|row| row.numbers).sum();
-        for (held, limit, whose) in [
-            (of_tenant, REGISTERED_PER_TENANT_MAX, "one tenant's"),
-            (of_all, REGISTERED_MAX, "all"),
-        ] {
-            if held + count > limit {
-                return Err(Rejection::LimitReached {
-                    what: format!("numbers in {whose} registers"),
-                    limit,
-                });
-            }
-        }
+        check_room_for_numbers(self.registers.iter(), key.0, count)?;
         new.into_iter().for_each(|block| self.store_block(key.1, block));
         self.registers.update(&key, |row| {
             row.numbers += count;

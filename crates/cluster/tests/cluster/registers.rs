@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use tandem_cluster::{
     command::{Outcome, Rejection, Reply},
     ids::Ordinal,
+    limits::{REGISTER_LOADS_MAX, REGISTERED_PER_TENANT_MAX},
     outgoing::{
         OutgoingCommand,
         registers::{Block, EarlierLoads, RegisterCommand},
@@ -84,4 +85,30 @@ fn a_load_replaces_only_when_it_is_whole() {
     center.propose(finish(new)).unwrap();
     assert_eq!(center.whole(), [(new, 2)]);
     assert_eq!(center.sim.reloaded().digest(), center.sim.digest());
+}
+
+// Goal: a plan foresees the limits of the log. A whole load takes room, and one that has broken off gives its room back.
+#[test]
+fn a_plan_foresees_the_limits() {
+    let mut center = Center { sim: Sim::center(), history: BTreeMap::new() };
+    let foresee = |center: &Center, count: u64| {
+        center.sim.machine.foresee_load(TENANT, &name("national"), count)
+    };
+    let finish = |id| RegisterCommand::Finish { id, earlier: EarlierLoads::Stay };
+    let id = center.begin();
+    center.append(id, 0, &[7, 8]).unwrap();
+    assert_eq!(foresee(&center, REGISTERED_PER_TENANT_MAX), Ok(()));
+    center.propose(finish(id)).unwrap();
+    assert_eq!(foresee(&center, REGISTERED_PER_TENANT_MAX - 2), Ok(()));
+    for count in [REGISTERED_PER_TENANT_MAX - 1, u64::MAX] {
+        assert!(matches!(foresee(&center, count), Err(Rejection::LimitReached { .. })));
+    }
+    for _ in 1..REGISTER_LOADS_MAX {
+        assert_eq!(foresee(&center, 1), Ok(()));
+        let id = center.begin();
+        center.propose(finish(id)).unwrap();
+    }
+    let foreseen = foresee(&center, 1).unwrap_err();
+    let begin = RegisterCommand::Begin { list: name("national"), date: UtcMillis(0) };
+    assert_eq!(center.propose(begin), Err(foreseen));
 }

@@ -189,8 +189,9 @@ impl Api {
         };
         let (left_out, found, numbers) = files::read(read).await?;
         self.check_changed_areas(&asked.tenant, &list, Vec::from_iter(found.changed_areas)).await?;
-        if run == Run::Real {
-            self.load_all(&asked, &numbers).await?;
+        match run {
+            Run::Real => self.load_all(&asked, &numbers).await?,
+            Run::Plan => self.foresee_load(&asked.tenant, &list, numbers.len() as u64).await?,
         }
         Ok(api::FileReply {
             columns: found.layout.file_columns(),

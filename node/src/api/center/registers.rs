@@ -21,7 +21,7 @@ use crate::{
         consensus::Then,
         storage::{Store, registers::any_covers},
     },
-    errors::rejections::outcome,
+    errors::rejections::{outcome, refusal},
     view::View,
 };
 
@@ -47,7 +47,9 @@ impl Api {
         let id = Ordinal(asked.load);
         let step = match asked.step {
             Some(Step::Check(begin)) => {
+                let (list, count) = (name("list", &begin.list)?, begin.numbers);
                 self.checked_begin(&asked.tenant, begin).await?;
+                self.foresee_load(&asked.tenant, &list, count).await?;
                 return Ok(api::LoadRegisterReply::default());
             }
             Some(Step::Begin(begin)) => self.checked_begin(&asked.tenant, begin).await?,
@@ -80,6 +82,20 @@ impl Api {
         self.check_register_date(begin.date_utc_ms)?;
         self.check_changed_areas(tenant, &list, begin.changed_areas).await?;
         Ok(RegisterCommand::Begin { list, date: UtcMillis(begin.date_utc_ms) })
+    }
+
+    /// Only for plans. A load leaves its limits to the log, which knows a step that is repeated.
+    pub(super) async fn foresee_load(
+        &self,
+        tenant: &str,
+        list: &Name,
+        count: u64,
+    ) -> Result<(), Status> {
+        let foresee = |view: View<'_>| {
+            let foreseen = view.machine.foresee_load(view.tenant, list, count);
+            foreseen.map_err(|rejection| refusal(&rejection))
+        };
+        self.look(tenant, api::Consistency::Linearizable.into(), foresee).await.map(drop)
     }
 
     pub(super) fn check_register_date(&self, date_utc_ms: u64) -> Result<(), Status> {
