@@ -15,7 +15,7 @@ use tandem_cluster::{
     ids::LegId,
     view::{Goal, LegView},
 };
-use tandem_routing::{command::DeclineCause, name::Name};
+use tandem_routing::name::Name;
 use tandem_sip::{
     message::{ParseError, Uri},
     prng::Prng,
@@ -30,8 +30,8 @@ use crate::{
         Ticket,
     },
     leg::{
-        AnyLeg, Kind, LineLeg, Ownership, Signalling, SipLeg, TakeoverStep, TimerKind, facts::Fact,
-        home::StrayRequest, record, ring::is_same_phone,
+        AnyLeg, Kind, LineLeg, Ownership, Signalling, SipLeg, TakeoverStep, facts::Fact,
+        home::StrayRequest, ring::is_same_phone,
     },
     rates::Rate,
     registrar::{Inviter, Registrar},
@@ -623,102 +623,5 @@ impl CallControl {
         self.core.removals_due(now);
         self.core.strays_due(now);
         self.registrar.time_passed(&mut self.core, now);
-    }
-}
-
-impl Core {
-    fn timer(&mut self, now: Now, leg: &mut AnyLeg, kind: TimerKind) {
-        use Signalling::{Line, Sip};
-        let standing = leg.is_established();
-        match (kind, leg.signalling()) {
-            // A leg that is ending changes nothing any more.
-            (TimerKind::Reinvite | TimerKind::Session | TimerKind::PeerProbe, _) if !standing => {}
-            (TimerKind::Ring, Sip(leg)) => self.rang_long_enough(now, leg),
-            (TimerKind::Ring, Line(leg)) => self.give_up_browser(leg, DeclineCause::NotAnswered),
-            (TimerKind::Unheard, Sip(leg)) => self.give_up_unheard(now, leg),
-            (TimerKind::Unheard, Line(leg)) => {
-                self.give_up_browser(leg, DeclineCause::DeviceFailed)
-            }
-            (TimerKind::PeerProbe, Sip(leg)) => self.probe_peer(now, leg),
-            (TimerKind::PeerProbe, Line(leg)) => self.browser_is_silent(now, leg),
-            (TimerKind::Media, Sip(leg)) => self.sync_media(leg),
-            (TimerKind::Media, Line(leg)) => {
-                self.retry_line(now, leg);
-                self.sync_media(leg);
-            }
-            (TimerKind::Ok, Sip(leg)) => self.ok_again(now, leg),
-            (TimerKind::Session, Sip(leg)) => self.session_due(now, leg),
-            (TimerKind::Unanswered, Sip(leg)) => {
-                self.report_if_silent(now, leg);
-                self.look_for_home(now, leg);
-            }
-            (TimerKind::EndAgain, Sip(leg)) => self.end_again(now, leg),
-            (TimerKind::Progress, Sip(leg)) => self.progress_due(now, leg),
-            (TimerKind::Browser, Line(leg)) => self.browser_is_due(now, leg),
-            // Only the steps of the other kind set these.
-            (TimerKind::Ok | TimerKind::Session | TimerKind::Unanswered, Line(_))
-            | (TimerKind::EndAgain | TimerKind::Progress, Line(_))
-            | (TimerKind::Browser, Sip(_)) => {}
-            (TimerKind::Fact, _) => self.tell_next(leg),
-            (TimerKind::Reinvite, _) => self.reinvite_due(now, leg),
-            (TimerKind::TooLong, _) => self.end_long_call(now, leg),
-            (TimerKind::EndTone, _) => self.reconcile(now, leg),
-            (TimerKind::Heard, _) => self.confirm_if_heard(leg),
-            (TimerKind::Refused, _) => self.note_refused_audio(leg),
-            (TimerKind::Ask, _) => self.asks_due(now, leg),
-            (TimerKind::Keys, _) => self.keys_due(now, leg),
-            (TimerKind::Tone, _) => self.tone_due(now, leg),
-            (TimerKind::Tail, _) => self.tail_is_over(leg),
-            (TimerKind::NewSocket, _) => {
-                if leg.awaits_new_socket() {
-                    self.stop_awaiting_new_socket(leg);
-                }
-            }
-            (TimerKind::LastPart, _) => self.stop_awaiting_last_part(leg),
-            (TimerKind::Digit, _) => self.typing_is_over(leg),
-        }
-    }
-
-    /// Makes the wire follow what the log wants of a leg.
-    pub(crate) fn reconcile(&mut self, now: Now, leg: &mut AnyLeg) {
-        self.screen_caller(leg);
-        if let Signalling::Sip(leg) = leg.signalling() {
-            self.follow_transfer(now, leg);
-            self.answer_if_connected(now, leg);
-            self.return_caller(now, leg);
-        }
-        match leg.view.as_ref().map(|view| &view.goal) {
-            Some(Goal::End { cause, .. }) => {
-                let cause = *cause;
-                self.end(now, leg, cause);
-            }
-            _ => {
-                self.follow_beeps(now, leg);
-                self.follow_visit(leg);
-                self.end_stay_if_over(now, leg);
-                self.sync_media(leg);
-                self.ask_if_doubted(now, leg);
-                // A browser reads what it shows from the log.
-                if let Signalling::Sip(leg) = leg.signalling() {
-                    self.update_display(now, leg);
-                }
-            }
-        }
-    }
-
-    /// A report that got lost on its way into the log may come there after a later one: what the log
-    /// has then is told anew.
-    fn correct_the_log(&mut self, leg: &mut AnyLeg) {
-        let wanted = leg.view.as_ref().is_some_and(|view| view.leg.phase == LegPhase::Active);
-        if !wanted || !leg.is_established() {
-            return;
-        }
-        let control = leg.view.as_ref().map(|view| view.leg.control);
-        // This cannot wait for other facts, because they may bring no further view.
-        if matches!(control, Some(Control::Silent { .. })) && !leg.is_reported_silent {
-            self.tell(leg, Fact::Confirmed);
-        } else if leg.unheard().next().is_none() && !record::is_current(leg) {
-            self.tell(leg, Fact::Report);
-        }
     }
 }
