@@ -369,7 +369,11 @@ impl Machine {
     pub fn apply(&mut self, index: u64, entry: &[u8]) -> Result<Applied, BatchError> {
         let batch = Batch::decode(entry)?;
         check_version(batch.machine_version)?;
+        let last = self.queue.time_of_last_command();
         let begun = self.begin_entry(batch.time);
+        if batch.envelopes.is_empty() {
+            self.ring_on_after_jump(self.now().since(last));
+        }
         let mut applied = Applied::default();
         for envelope in &batch.envelopes {
             check_version(self.header().machine_version)?;

@@ -6,7 +6,7 @@ use tandem_cluster::{
         attempt::{Attempt, AttemptResult, Stage},
         lead::Lead,
     },
-    command::Outcome,
+    command::{Command, Outcome},
     ids::LegId,
     outgoing::OutgoingCommand,
 };
@@ -14,7 +14,7 @@ use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
     name::CallerNumber,
     settings::Kind,
-    time::UtcMillis,
+    time::{ClusterTime, Millis, UtcMillis},
 };
 
 use crate::{
@@ -217,6 +217,45 @@ fn start_without_agents(world: &mut World, settings: &str, leads: Vec<Lead>) {
     );
     world.put_flow("offer", r#"{"name": "wait", "queue": "sales"}"#);
     start(world, "spring", &format!(r#""mode": "agentless", {settings}"#), leads);
+}
+
+/// Lets the deadlines up to this time pass, and returns the stage of the only attempt.
+fn stage_at(world: &mut World, time: ClusterTime) -> Stage {
+    let life = world.log.any_life().unwrap();
+    let envelope = world.log.envelope(life.node.0, life.epoch, Command::ExpireDue);
+    world.log.commit(time, vec![envelope]);
+    world.log.machine.attempts().iter().next().unwrap().stage
+}
+
+// Goal: a jump of the cluster's time is no ring, also for the call of a lost node, and also if it takes two entries (K1).
+// The call is still given up when the rest of its time has passed.
+#[test]
+fn a_call_rings_on_after_a_jump_of_the_time() {
+    for is_lost in [false, true] {
+        let mut world = center();
+        world.ua(OUTSIDE).plan.invited = Reaction::Rings(100);
+        start_without_agents(&mut world, r#""flow": "note""#, vec![lead(&[ANN])]);
+        let leg = leg_of(&until_stage(&mut world, |stage| matches!(stage, Stage::Ringing(_))));
+        world.run(1_000);
+        if is_lost {
+            let owner = world.log.machine.legs().get(&leg).unwrap().owner;
+            world.crash_node(owner.node.0, true);
+            until_stage(&mut world, |stage| stage == Stage::Lost);
+        }
+        let before = world.log.machine.attempt_of_leg(leg).unwrap().clone();
+        let last = world.log.machine.queue().time_of_last_command();
+        let jump = Millis(120_000);
+        for time in [last + Millis(70_000), last + jump] {
+            let mark = world.log.machine.entry_that_marks_jump(last + jump, time).unwrap();
+            world.log.commit(mark.time, mark.envelopes);
+        }
+        assert_eq!(world.log.machine.entry_that_marks_jump(last + jump, last + jump), None);
+        let call = world.log.machine.attempt_of_leg(leg).unwrap().call.unwrap();
+        assert_eq!(call.rings_since, Some(before.call.unwrap().rings_since.unwrap() + jump));
+        let due = before.until.unwrap() + jump;
+        assert_eq!(stage_at(&mut world, due - Millis(1)), before.stage);
+        assert_eq!(stage_at(&mut world, due), Stage::Cancelled);
+    }
 }
 
 // Goal: an agent who tires of the ringing is kept for the call, and gets it if it is answered.

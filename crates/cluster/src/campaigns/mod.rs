@@ -13,6 +13,7 @@ pub mod dialler;
 mod ending;
 mod follow;
 pub(crate) mod index;
+mod jump;
 pub mod lead;
 pub mod pace;
 pub mod reading;

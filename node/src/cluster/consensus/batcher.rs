@@ -16,6 +16,7 @@ use tandem_cluster::{
     ids::{GroupId, NodeId},
 };
 use tandem_raft_store::{EntryData, StoreHandle, TypeConfig};
+use tandem_routing::time::ClusterTime;
 use tokio::{
     sync::{Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
     time::Instant,
@@ -158,16 +159,20 @@ impl EntryWriter {
                     first
                 }
             };
-            let mut room = self.room(&in_flight).await;
-            if room.is_ok() && self.timekeeper.make_time_right().await.is_err() {
-                room = Err(NotCommitted::NoQuorum);
-            }
+            let room = self.room(&in_flight).await;
             others_write(&waiting).await;
+            let room = match room {
+                Ok(permit) => {
+                    let time = self.timekeeper.make_time_right().await;
+                    time.map(|time| (permit, time)).map_err(|_| NotCommitted::NoQuorum)
+                }
+                Err(error) => Err(error),
+            };
             let (groups, over) = gather(first, &mut waiting);
             left = over;
             pace.count(Instant::now());
             match room {
-                Ok(permit) => self.propose(groups, permit).await,
+                Ok((permit, time)) => self.propose(groups, time, permit).await,
                 Err(error) => refuse(groups, error),
             }
         }
@@ -214,7 +219,7 @@ impl EntryWriter {
         }
     }
 
-    async fn propose(&self, groups: Vec<Waiting>, permit: OwnedSemaphorePermit) {
+    async fn propose(&self, groups: Vec<Waiting>, time: ClusterTime, permit: OwnedSemaphorePermit) {
         let (envelopes, replies): (Vec<_>, Vec<_>) =
             groups.into_iter().map(|group| (group.envelopes, group.reply)).unzip();
         let counts: Vec<usize> = envelopes.iter().map(Vec::len).collect();
@@ -228,7 +233,7 @@ impl EntryWriter {
             // Use the version in force, not this program's: an older follower must be able to apply the entry.
             machine_version: self.store.read(|replica, _| replica.0.header().machine_version),
             group: GroupId(0),
-            time: self.timekeeper.clock.now(),
+            time,
             envelopes,
         };
         let data = match batch.encode().map(EntryData::new) {

@@ -40,8 +40,8 @@ pub(crate) struct Timekeeper {
 }
 
 impl Timekeeper {
-    /// Returns once the next entry will get the right time. That takes a while only after an outage.
-    pub(super) async fn make_time_right(&mut self) -> Result<(), TimeUnknown> {
+    /// Returns the stamp of the next entry, once the time is right. That takes a while only after an outage.
+    pub(super) async fn make_time_right(&mut self) -> Result<ClusterTime, TimeUnknown> {
         let term = self.raft.metrics().borrow_watched().current_term;
         let suspects_outage = self.learned_in != Some(term) && self.differs_from(system_utc());
         if suspects_outage
@@ -49,6 +49,8 @@ impl Timekeeper {
         {
             self.apply_earlier_terms(term).await?;
             self.ask_members().await;
+            // This node may be the one that has kept running, while the others went on with an earlier time.
+            self.clock.suspect_jump();
             while let Some(entry) = self.next_entry() {
                 self.commit(&entry).await?;
                 // One setting is enough, and a host's clock that races must not keep commands waiting.
@@ -61,7 +63,17 @@ impl Timekeeper {
             }
         }
         self.learned_in = Some(term);
-        Ok(())
+        // A request for a lease can move the clock at any moment, so the stamp is the very time that was checked.
+        loop {
+            let time = self.clock.now();
+            let Some(mark) = self.mark_of_jump(time) else { return Ok(time) };
+            self.commit(&mark).await?;
+        }
+    }
+
+    fn mark_of_jump(&self, time: ClusterTime) -> Option<Batch> {
+        let jumped_to = self.clock.jumped_to();
+        self.store.read(|replica, _| replica.0.entry_that_marks_jump(jumped_to, time))
     }
 
     fn differs_from(&self, utc: UtcMillis) -> bool {
@@ -120,7 +132,10 @@ impl Timekeeper {
 
     fn next_entry(&self) -> Option<Batch> {
         let (utc, time) = (self.agreed(), self.clock.now());
-        self.store.read(|replica, _| replica.0.entry_that_mends_time(self.member.node, time, utc))
+        self.mark_of_jump(time).or_else(|| {
+            self.store
+                .read(|replica, _| replica.0.entry_that_mends_time(self.member.node, time, utc))
+        })
     }
 
     async fn commit(&self, entry: &Batch) -> Result<(), TimeUnknown> {

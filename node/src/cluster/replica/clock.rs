@@ -15,11 +15,12 @@ const UNEVEN: Millis = Millis(1_000);
 #[derive(Debug)]
 pub struct Clock {
     applied: Mutex<(ClusterTime, Instant)>,
+    jumped_to: Mutex<ClusterTime>,
 }
 
 impl Default for Clock {
     fn default() -> Self {
-        Self { applied: Mutex::new((ClusterTime(0), Instant::now())) }
+        Self { applied: Mutex::new((ClusterTime(0), Instant::now())), jumped_to: Mutex::default() }
     }
 }
 
@@ -46,7 +47,21 @@ impl Clock {
         let mut anchor = self.applied.lock();
         if time > since(*anchor, now) + UNEVEN {
             *anchor = (time, now);
+            *self.jumped_to.lock() = time;
         }
+    }
+
+    /// Takes the time now as the end of a jump, because the log may be behind this clock by more than has passed.
+    pub fn suspect_jump(&self) {
+        let now = self.now();
+        let mut jumped_to = self.jumped_to.lock();
+        *jumped_to = now.max(*jumped_to);
+    }
+
+    /// Where the latest jump has ended. Read it after [`Self::now`], so that it covers every jump in that time.
+    #[must_use]
+    pub fn jumped_to(&self) -> ClusterTime {
+        *self.jumped_to.lock()
     }
 
     /// The time now.
@@ -76,6 +91,17 @@ mod tests {
         for (told, now) in [(4_000, 5_000), (5_900, 5_000), (65_000, 65_000), (5_000, 65_000)] {
             clock.heard_at(ClusterTime(told), start);
             assert_eq!(since(*clock.applied.lock(), start), ClusterTime(now), "told {told}");
+        }
+    }
+
+    // Goal: the clock remembers a jump, so that the leader can mark it in the log. A small difference is none.
+    #[test]
+    fn a_jump_is_remembered() {
+        let (clock, start) = (Clock::default(), Instant::now());
+        clock.applied_at(ClusterTime(5_000), start);
+        for (told, jumped_to) in [(5_900, 0), (65_000, 65_000), (65_900, 65_000)] {
+            clock.heard_at(ClusterTime(told), start);
+            assert_eq!(clock.jumped_to(), ClusterTime(jumped_to), "told {told}");
         }
     }
 

@@ -24,6 +24,8 @@ use crate::raft::Group;
 const RETRY: u64 = 400;
 /// Commands that a leader puts into one entry.
 const BATCH_MAX: usize = 16;
+/// Clocks that drift move the leader's by less than this, which is no jump.
+const JUMP_MIN: Millis = Millis(250);
 
 /// The group and its adversary.
 pub(super) struct Consensus {
@@ -33,6 +35,8 @@ pub(super) struct Consensus {
     inbox: Vec<Proposal>,
     /// ClusterTime and the leader's clock at its last stamp.
     stamp: (ClusterTime, u64),
+    /// Where the latest jump of the leader's clock has ended.
+    jumped_to: ClusterTime,
     pub(super) leases: Leases,
     /// What the leader has for its own work, from its first look on.
     office: Option<(Leader, Interruptions)>,
@@ -73,6 +77,7 @@ impl World {
             adversary,
             inbox: Vec::new(),
             stamp,
+            jumped_to: ClusterTime(0),
             leases: Leases::default(),
             office: None,
             election: None,
@@ -210,6 +215,11 @@ impl World {
         let time = time + Millis(local.saturating_sub(since));
         consensus.stamp = (time, local.max(since));
         let more = !consensus.inbox.is_empty();
+        if self.log.machine.entry_that_marks_jump(consensus.jumped_to, time).is_some()
+            && consensus.group.append(Entry { time, proposals: Vec::new() }).is_err()
+        {
+            return;
+        }
         if consensus.group.append(Entry { time, proposals }).is_err() {
             return;
         }
@@ -377,10 +387,16 @@ impl World {
         let local = self.local(leader);
         // The cluster's time has stood still while it had no leader, and a lone node's has not.
         let theirs = self.lone(node).map(|_| self.cluster_time(node));
-        if let (Some(theirs), Some(Consensus { stamp, .. })) = (theirs, &mut self.consensus)
-            && stamp.0 + Millis(local.saturating_sub(stamp.1)) < theirs
+        if let (Some(theirs), Some(Consensus { stamp, jumped_to, .. })) =
+            (theirs, &mut self.consensus)
         {
-            *stamp = (theirs, local);
+            let own = stamp.0 + Millis(local.saturating_sub(stamp.1));
+            if own < theirs {
+                *stamp = (theirs, local);
+            }
+            if own + JUMP_MIN < theirs {
+                *jumped_to = theirs;
+            }
         }
         let now = self.instant_of(local);
         let decision = self
@@ -495,9 +511,13 @@ impl World {
     /// A new leader: the tail that it lacks is lost, and everybody gets a full lease.
     fn take_office(&mut self, winner: u64) {
         let (local, own_time) = (self.local(winner), self.cluster_time(winner));
+        let has_served_alone = self.lone(winner).is_some();
         let Some(consensus) = &mut self.consensus else { return };
         consensus.group.elect(winner);
         consensus.office = None;
+        if has_served_alone {
+            consensus.jumped_to = consensus.jumped_to.max(own_time);
+        }
         let latest = consensus.stamp.0.max(own_time);
         consensus.stamp = (latest.max(self.log.machine.now()), local);
         self.trace.led(winner);
