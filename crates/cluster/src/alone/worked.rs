@@ -3,6 +3,7 @@
 //! The sides divide the time as far as they can: a copy counts from its beginning, and the cluster leaves out what it knows to
 //! be the site's. But the cluster counts an agent whose phone it has too, and the site cannot learn of that. So the site sends
 //! each agent's quarter of an hour as a whole, and the cluster drops the idle time for which that quarter has no room left.
+//! The site's idle time goes first. The cluster's own follows while the quarter runs, because the history can only be added to.
 
 use std::collections::BTreeMap;
 
@@ -76,13 +77,15 @@ fn shorten(time: &mut Millis, excess_ms: u64) -> u64 {
 }
 
 impl AgentWorked {
-    /// Work stays, because only the site knows of it.
-    fn drop_idle_time(&mut self, excess_ms: u64) {
+    /// Work stays, because only the site knows of it. Returns what is left of the excess.
+    fn drop_idle_time(&mut self, excess_ms: u64) -> Millis {
         let left_ms = excess_ms - shorten(&mut self.sums.available, excess_ms);
         let mut of_breaks_ms = shorten(&mut self.sums.not_ready, left_ms);
+        let rest = Millis(left_ms - of_breaks_ms);
         for (_, time) in &mut self.breaks {
             of_breaks_ms -= shorten(time, of_breaks_ms);
         }
+        rest
     }
 }
 
@@ -189,7 +192,8 @@ impl Machine {
         let mut figures = Vec::new();
         let mut sites = BTreeMap::<Name, SiteInterval>::new();
         for mut agent in worked.agents.iter().cloned() {
-            agent.drop_idle_time(self.excess_ms(worked, &agent).unwrap_or(0));
+            let rest = agent.drop_idle_time(self.excess_ms(worked, &agent).unwrap_or(0));
+            self.drop_own_idle_time(worked.quarter, &agent, rest);
             let AgentWorked { tenant, member, site, sums, breaks, .. } = agent;
             let AgentInterval { talk, wrap_up, ringing, available, not_ready, .. } = sums;
             let times = SiteInterval {
@@ -212,6 +216,17 @@ impl Machine {
             figures.push(Figure::new(TenantId::CLUSTER, &name, Sums::Site(times)));
         }
         self.take_figures(site, Some(worked.quarter), &figures);
+    }
+
+    /// Makes room for an agent's work at the site, if its quarter still runs.
+    fn drop_own_idle_time(&mut self, quarter: UtcMillis, agent: &AgentWorked, excess: Millis) {
+        if excess > Millis(0)
+            && self.open_quarter().is_some_and(|open| open.begins == quarter)
+            && let Some(id) = self.agent_of_member(agent.tenant, &agent.member).map(|row| row.id)
+        {
+            let own = self.not_yet_noted(id, self.queue.interval(), self.now());
+            self.queue.take_idle_time_back(id, excess, &own);
+        }
     }
 
     /// By how much both sides' times of an agent exceed their quarter. `None` if the cluster has no figures to compare.

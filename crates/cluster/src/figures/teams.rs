@@ -210,7 +210,12 @@ impl Machine {
     }
 
     /// The same, except what is noted for teams that they have left.
-    fn not_yet_noted(&self, id: AgentId, start: ClusterTime, end: ClusterTime) -> AgentInterval {
+    pub(crate) fn not_yet_noted(
+        &self,
+        id: AgentId,
+        start: ClusterTime,
+        end: ClusterTime,
+    ) -> AgentInterval {
         let mut sums = self.done_in(id, start, end);
         self.noted(id, start).for_each(|row| sums.subtract(&row.sums));
         sums

@@ -7,7 +7,7 @@ use crate::{
     command::Event,
     entity::{
         Agent, AgentInterval, Colleague, Contact, ContactState, DeviceState, EndReason, Guest,
-        LoginState, Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem,
+        LoginState, Number, Offer, Queue, QueueInterval, Site, SiteInterval, WorkItem, WorkState,
     },
     ids::{AgentId, ContactId, OfferNumber, Ordinal, QueueId, SiteId, TenantId},
     index::{filter::Attribute, indexed::IndexedAgent},
@@ -169,6 +169,45 @@ impl State {
     pub fn add_to_agent(&mut self, start: ClusterTime, agent: AgentId, sums: &AgentInterval) {
         let tenant = self.agents.get(&agent).map(|row| row.tenant);
         self.keep_counted(tenant.map(|tenant| AgentInterval { start, agent, tenant, ..*sums }));
+    }
+
+    /// Takes up to `excess` off an agent's idle time in the running interval, because they have worked at another side
+    /// meanwhile. `own` is the part of their figures that belongs to their present team, and only that is changed.
+    pub fn take_idle_time_back(&mut self, id: AgentId, excess: Millis, own: &AgentInterval) {
+        let Some(agent) = self.agents.get(&id) else { return };
+        let now = self.counters.now;
+        let is_on_break = matches!(agent.work, WorkState::NotReady(_) | WorkState::Paused { .. });
+        if is_on_break || agent.work == WorkState::Ready {
+            self.update_agent(id, |row| row.count_until(now));
+        }
+        // Their present state is the likeliest to have run beside that work, so it goes first.
+        let of_breaks =
+            if is_on_break { excess } else { Millis(excess.0.saturating_sub(own.available.0)) };
+        let not_ready = self.take_breaks_back(id, of_breaks.min(own.not_ready));
+        let available = Millis(excess.0 - not_ready.0).min(own.available);
+        self.subtract_idle_time(
+            id,
+            AgentInterval { available, not_ready, ..AgentInterval::default() },
+        );
+    }
+
+    /// Subtracts from what is counted of an agent and their site in the running interval.
+    fn subtract_idle_time(&mut self, id: AgentId, mut idle: AgentInterval) {
+        let Some(agent) = self.agents.get(&id) else { return };
+        let start = self.interval();
+        let is_counting = agent.counted.start == start;
+        self.site_intervals.update(&(start, agent.site), |row| {
+            row.available.0 = row.available.0.saturating_sub(idle.available.0);
+            row.not_ready.0 = row.not_ready.0.saturating_sub(idle.not_ready.0);
+        });
+        self.agent_intervals.update(&(start, id), |row| {
+            let before = *row;
+            row.subtract(&idle);
+            idle.subtract(&before);
+        });
+        if is_counting {
+            self.update_agent(id, |row| row.counted.subtract(&idle));
+        }
     }
 
     /// Counts the time that agents have spent in their present states.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::{State, counting::Spent};
 use crate::{
     entity::{Agent, BreakInterval, LoginState, WorkState},
-    ids::TenantId,
+    ids::{AgentId, TenantId},
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
     name::Name,
     table::Row,
@@ -29,6 +29,33 @@ impl State {
     /// Adds to the running interval. `name` is that of a [`BreakInterval`].
     pub fn add_to_break(&mut self, tenant: TenantId, name: String, time: Millis) {
         self.update_break(tenant, name, |row| row.time += time);
+    }
+
+    /// Takes up to `most` off the counted breaks that an agent has had in their present team in the running interval, and
+    /// returns how much that was. The reason that they have now goes first.
+    pub(crate) fn take_breaks_back(&mut self, id: AgentId, most: Millis) -> Millis {
+        let Some(agent) = self.agents.get(&id) else { return Millis(0) };
+        let (start, tenant) = (self.interval(), agent.tenant);
+        let present = self.name_of_break(agent, &agent.work);
+        let ending = break_name("", &agent.name, self.team_of(agent).as_ref().map(Name::as_str));
+        let mut names: Vec<String> = self
+            .break_intervals
+            .iter_from(&(start, tenant, String::new()))
+            .take_while(|row| row.start == start && row.tenant == tenant)
+            .filter(|row| row.name.trim_start_matches(|letter: char| letter != '/') == ending)
+            .map(|row| row.name.clone())
+            .collect();
+        names.sort_by_key(|name| present.as_ref() != Some(name));
+        let mut taken = Millis(0);
+        for name in names {
+            self.break_intervals.update(&(start, tenant, name), |row| {
+                let own_ms = row.time.0.saturating_sub(row.in_other_teams.0);
+                let part_ms = own_ms.min(most.0 - taken.0);
+                row.time.0 -= part_ms;
+                taken.0 += part_ms;
+            });
+        }
+        taken
     }
 
     /// An agent is about to join this team. A break that runs stays with their former team up to now.

@@ -46,6 +46,14 @@ fn pass(sim: &mut Sim, lone: &mut Lone, ms: u64) {
     lone.entry(|copy| copy.decide_alone(ClusterTime(sim.time), Vec::new()));
 }
 
+/// The same, while the cluster has a majority and goes on counting.
+fn pass_at_both(sim: &mut Sim, lone: &mut Lone, ms: u64) {
+    for _ in 0..ms / 5_000 {
+        pass(sim, lone, 5_000);
+        sim.propose(1, Command::ExpireDue).unwrap();
+    }
+}
+
 fn take_break() -> QueueCommand {
     let to = Readiness::NotReady(Some(name("lunch")));
     QueueCommand::SetReadiness { tenant: TENANT, agent: name("cy"), to }
@@ -112,6 +120,35 @@ fn the_time_of_a_past_quarter() {
     let past = sim.machine.queue().agent_intervals().get(&(ClusterTime(0), cy(&sim.machine)));
     assert_eq!(past.unwrap().available, Millis(INTERVAL_MS));
     assert_eq!(time_of_cy(&sim).available, Millis(5_000));
+}
+
+// Goal: an agent's talk at the site takes the place of the idle time that the cluster has counted in the same seconds, for
+// them, for their site and for their breaks.
+#[test]
+fn work_takes_the_place_of_idle_time() {
+    for is_on_break in [false, true] {
+        let mut sim = center();
+        log_out(&mut sim, &["amy", "bob"]);
+        let caller = sim.call(3);
+        sim.answer("cy").unwrap();
+        let mut lone = Lone::begin(&sim, 3);
+        let phone = sim.agent_leg("cy").unwrap().id;
+        hang_up(&mut sim, phone);
+        if is_on_break {
+            sim.queue(take_break()).unwrap();
+        }
+        hear_alone(&mut lone, caller);
+        pass_at_both(&mut sim, &mut lone, 20_000);
+        lone.hears_bye(caller);
+        pass_at_both(&mut sim, &mut lone, 10_000);
+        come_back(lone, &mut sim);
+        let own = time_of_cy(&sim);
+        let site = &running::<SiteInterval>(&sim.machine, Subject::Site)["nyc"];
+        assert_eq!((own.talk, own.available + own.not_ready), (Millis(20_000), Millis(10_000)));
+        assert_eq!((site.available, site.not_ready), (own.available, own.not_ready));
+        let breaks = running::<BreakSums>(&sim.machine, Subject::Break);
+        assert_eq!(breaks.values().map(|sums| sums.time.0).sum::<u64>(), own.not_ready.0);
+    }
 }
 
 // Goal: a cluster that has had no majority leaves that time of an agent to their serving site, which knows what they did.
