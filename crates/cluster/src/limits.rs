@@ -431,6 +431,8 @@ pub const MERGE_STEP_BYTES: usize = 64 * 1024;
 pub const WITHHELD_MAX: usize = 1_024;
 /// Stints of one site whose merge is remembered.
 pub const STINTS_KEPT: usize = 8;
+/// Times in which one agent was not counted that are remembered for a merge.
+pub const GAPS_KEPT: usize = 8;
 
 /// How far the cluster's time may be behind a lone site's when it takes its calls in, in milliseconds.
 /// At the limit: the merge waits.

@@ -29,8 +29,8 @@ use crate::{
     },
     alerts::{Alert, AlertRule},
     alone::{
-        AwayAgent, Contest, ContestOrigin, CountedEnds, EarlierBinding, FormerStandby, HourBefore,
-        Standby, Stint, TimeOff,
+        AgentGaps, AwayAgent, Contest, ContestOrigin, CountedEnds, EarlierBinding, FormerStandby,
+        HourBefore, Standby, Stint, TimeOff,
     },
     calls::{
         binding::{Binding, Credential},
@@ -276,6 +276,8 @@ machine_tables! {
             times_off: TimeOff { alone: Local, erasure: NoCaller, index: Plain, call: None },
             supervision_authors: SupervisionAuthor { alone: Merged, erasure: NoCaller, index: Plain, call: Some(Whole, Left, Untold) },
             token_creators: TokenCreator { alone: Read, erasure: NoCaller, index: Plain, call: None },
+            /// Each side notes its own.
+            agent_gaps: AgentGaps { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -3,12 +3,14 @@
 //! `standby` has the majority's side: which node may serve alone, and what follows when its site is away. `stint` has
 //! that node's copy of the machine, and `pace` says when it begins and merges. `contest` has the calls that both sides
 //! know. The `merge` brings what is `past`, and then what is `live`. `succession` replaces a standby that is down.
-//! `counted` and `worked` keep a call, and an agent's time, from counting at both sides.
+//! `counted` and `worked` keep a call, and an agent's time, from counting at both sides. `gaps` has the time that a side
+//! has not counted.
 
 mod claims;
 mod consultations;
 mod contest;
 mod counted;
+mod gaps;
 mod inherited;
 mod live;
 mod merge;
@@ -33,6 +35,7 @@ pub use self::{
     consultations::{Consultation, ConsultationPart},
     contest::{Contest, Contested, Evidence, Step},
     counted::{Counted, CountedEnds},
+    gaps::{AgentGaps, TimeGap},
     inherited::{ContestOrigin, HourBefore},
     live::Part,
     merge::{Merge, MergeOrder},

@@ -16,7 +16,7 @@ use tandem_routing::{
     versions::SAFE_DEFAULTS_SINCE,
 };
 
-use super::{Figure, Past, Sums};
+use super::{Figure, Past, Sums, TimeGap};
 use crate::{
     figures::{block::BreakSums, teams::Member},
     ids::{AgentId, SiteId, TenantId},
@@ -49,6 +49,8 @@ pub struct AgentWorked {
     pub breaks: Vec<(String, Millis)>,
     /// Their [`TimeOff`] in this quarter.
     pub off: Millis,
+    /// When the site has not counted them in the rest of this quarter.
+    pub gaps: Vec<TimeGap>,
 }
 
 /// For how long an agent had not been at work in the interval in which a copy began. Neither side counts that time, so it is
@@ -59,6 +61,8 @@ pub struct TimeOff {
     pub tenant: TenantId,
     pub start: ClusterTime,
     pub time: Millis,
+    /// When the copy began.
+    pub until: ClusterTime,
 }
 
 rows! {
@@ -103,7 +107,13 @@ impl Machine {
         let time_off = |row: &Agent| {
             let counted = time_at_work(&self.done_in(row.id, start, now));
             let time = Millis(now.since(start).0.saturating_sub(counted.0));
-            (time.0 > 0).then_some(TimeOff { agent: row.id, tenant: row.tenant, start, time })
+            (time.0 > 0).then_some(TimeOff {
+                agent: row.id,
+                tenant: row.tenant,
+                start,
+                time,
+                until: now,
+            })
         };
         for row in self.queue.agents().iter().filter_map(time_off).collect::<Vec<_>>() {
             self.times_off.insert(row);
@@ -154,12 +164,16 @@ impl Machine {
             let agent = self.agent_of_member(tenant, &member);
             let site = agent.and_then(|row| self.queue.sites().get(&row.site));
             let off = agent.and_then(|row| self.times_off.get(&row.id));
+            let off = off.filter(|row| row.start == start);
+            let alone = TimeGap { from: off.map_or(start, |row| row.until), to: end };
+            let gaps = agent.map(|row| self.gaps_of(row)).unwrap_or_default();
             all.push(AgentWorked {
                 tenant,
                 site: site.map(|row| row.name.clone()),
                 sums,
                 breaks: breaks.remove(&(tenant, member.clone())).unwrap_or_default(),
-                off: off.filter(|row| row.start == start).map_or(Millis(0), |row| row.time),
+                off: off.map_or(Millis(0), |row| row.time),
+                gaps: gaps.into_iter().filter_map(|gap| gap.within(alone)).collect(),
                 member,
             });
         }
@@ -192,7 +206,7 @@ impl Machine {
         let mut figures = Vec::new();
         let mut sites = BTreeMap::<Name, SiteInterval>::new();
         for mut agent in worked.agents.iter().cloned() {
-            let rest = agent.drop_idle_time(self.excess_ms(worked, &agent).unwrap_or(0));
+            let rest = agent.drop_idle_time(self.excess_ms(site, worked, &agent).unwrap_or(0));
             self.drop_own_idle_time(worked.quarter, &agent, rest);
             let AgentWorked { tenant, member, site, sums, breaks, .. } = agent;
             let AgentInterval { talk, wrap_up, ringing, available, not_ready, .. } = sums;
@@ -230,9 +244,10 @@ impl Machine {
     }
 
     /// By how much both sides' times of an agent exceed their quarter. `None` if the cluster has no figures to compare.
-    fn excess_ms(&self, worked: &Worked, agent: &AgentWorked) -> Option<u64> {
+    fn excess_ms(&self, site: SiteId, worked: &Worked, agent: &AgentWorked) -> Option<u64> {
         let open = self.open_quarter().filter(|open| worked.quarter <= open.begins)?;
-        let id = self.agent_of_member(agent.tenant, &agent.member)?.id;
+        let row = self.agent_of_member(agent.tenant, &agent.member)?;
+        let id = row.id;
         let (ours, passed_ms) = if worked.quarter == open.begins {
             let here_ms = self.queue.utc()?.0.saturating_sub(open.begins.0);
             (self.done_in(id, open.start, self.now()), here_ms.max(worked.passed.0))
@@ -242,7 +257,20 @@ impl Machine {
             (is_kept.then(|| self.done_in(id, start, end))?, INTERVAL_MS)
         };
         let ours = time_at_work(&ours);
-        let claimed = agent.off + ours + time_at_work(&agent.sums);
+        let claimed = agent.off
+            + self.time_at_no_side(site, row, &agent.gaps)
+            + ours
+            + time_at_work(&agent.sums);
         Some(claimed.0.saturating_sub(passed_ms).min(ours.0))
+    }
+
+    /// The part of a site's gaps in which surely nobody has counted an agent. Another site may have had them at any time
+    /// before its latest merge.
+    fn time_at_no_side(&self, site: SiteId, agent: &Agent, gaps: &[TimeGap]) -> Millis {
+        let others = self.standbys.iter().filter(|other| other.site != site);
+        let merged_at = others.flat_map(|other| &other.merged).map(|merged| merged.at).max();
+        let since = TimeGap { from: merged_at.unwrap_or_default(), to: self.now() };
+        let sure: Vec<TimeGap> = gaps.iter().filter_map(|gap| gap.within(since)).collect();
+        self.time_in_common_gaps(agent, &sure)
     }
 }

@@ -62,6 +62,7 @@ impl Machine {
         self.keep_records(events);
         self.follow_identities();
         self.follow_teams();
+        self.follow_gaps();
         // A script goes on only with a contact that has left an agent, which `keep_records` has just noted.
         self.follow_forms();
         self.withhold_figures();

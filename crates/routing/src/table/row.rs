@@ -201,6 +201,7 @@ pub enum TableTag {
     TimeOff = 146,
     SupervisionAuthor = 147,
     TokenCreator = 148,
+    AgentGaps = 149,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -151,6 +151,47 @@ fn work_takes_the_place_of_idle_time() {
     }
 }
 
+fn log_cy_in() -> Command {
+    let as_state = Readiness::Ready;
+    Command::Queue(QueueCommand::LogIn { tenant: TENANT, agent: name("cy"), as_state })
+}
+
+fn log_cy_out() -> Command {
+    Command::Queue(QueueCommand::LogOut { tenant: TENANT, agent: name("cy") })
+}
+
+// Goal: idle time counts once for an agent who logs out and in at both sides during the stint.
+#[test]
+fn logins_during_a_stint() {
+    let mut sim = center();
+    sim.propose(3, Command::StopNode).unwrap();
+    let mut lone = Lone::begin(&sim, 3);
+    for (ms, command) in [(20_000, log_cy_out()), (30_000, log_cy_in()), (10_000, log_cy_out())] {
+        pass_at_both(&mut sim, &mut lone, ms);
+        sim.propose(1, command.clone()).unwrap();
+        lone.decide(command);
+    }
+    pass_at_both(&mut sim, &mut lone, 5_000);
+    come_back(lone, &mut sim);
+    assert_eq!(time_of_cy(&sim).available, Millis(30_000));
+}
+
+// Goal: an agent who logs out at the site, and later in at the cluster, loses none of the two times.
+#[test]
+fn an_agent_moves_during_a_stint() {
+    let mut sim = center();
+    sim.propose(3, Command::StopNode).unwrap();
+    let mut lone = Lone::begin(&sim, 3);
+    log_out(&mut sim, &["cy"]);
+    pass_at_both(&mut sim, &mut lone, 20_000);
+    lone.decide(log_cy_out());
+    pass_at_both(&mut sim, &mut lone, 30_000);
+    sim.propose(1, log_cy_in()).unwrap();
+    pass_at_both(&mut sim, &mut lone, 10_000);
+    come_back(lone, &mut sim);
+    assert_eq!(time_of_cy(&sim).available, Millis(30_000));
+}
+
 // Goal: a cluster that has had no majority leaves that time of an agent to their serving site, which knows what they did.
 #[test]
 fn the_time_without_a_majority() {

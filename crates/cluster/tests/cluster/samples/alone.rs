@@ -5,10 +5,10 @@ use std::fmt::Debug;
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     alone::{
-        Absence, AgentWorked, AwayAgent, Closing, Consultation, ConsultationPart, Contest,
-        ContestOrigin, Counted, CountedEnds, EarlierBinding, Evidence, Figure, FormerStandby,
-        HourBefore, MergeCommand, Merged, Part, Past, Rows, Stage, Standby, Step, Stint, Sums,
-        TimeOff, Worked,
+        Absence, AgentGaps, AgentWorked, AwayAgent, Closing, Consultation, ConsultationPart,
+        Contest, ContestOrigin, Counted, CountedEnds, EarlierBinding, Evidence, Figure,
+        FormerStandby, HourBefore, MergeCommand, Merged, Part, Past, Rows, Stage, Standby, Step,
+        Stint, Sums, TimeGap, TimeOff, Worked,
     },
     calls::{
         binding::{Binding, PhoneTarget},
@@ -90,8 +90,16 @@ fn what_counts_once_keeps_its_encoding() {
         Counted::Call,
     ];
     let contact = ContactId { group: GROUP, ordinal: Ordinal(4) };
-    let off = TimeOff { agent: AgentId(3), tenant, start: ClusterTime(9), time: Millis(6) };
-    check("rows_since_30", &(CountedEnds { contact, tenant, counted }, off));
+    let off = TimeOff {
+        agent: AgentId(3),
+        tenant,
+        start: ClusterTime(9),
+        time: Millis(6),
+        until: ClusterTime(15),
+    };
+    let gap = TimeGap { from: ClusterTime(7), to: ClusterTime(9) };
+    let gaps = AgentGaps { agent: AgentId(3), tenant, gaps: vec![gap] };
+    check("rows_since_30", &(CountedEnds { contact, tenant, counted }, off, gaps));
     let agent = AgentWorked {
         tenant,
         member: "amy/north".into(),
@@ -99,6 +107,7 @@ fn what_counts_once_keeps_its_encoding() {
         sums: AgentInterval { not_ready: Millis(5), ..AgentInterval::default() },
         breaks: vec![("lunch/amy/north".into(), Millis(5))],
         off: Millis(6),
+        gaps: vec![gap],
     };
     let worked = Worked { quarter: UTC, passed: Millis(20), agents: vec![agent] };
     check("facts_since_30", &[Past::Worked(worked), Past::Counted(Counted::Call)]);
