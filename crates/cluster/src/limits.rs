@@ -429,6 +429,10 @@ pub const MERGE_STEP_BYTES: usize = 64 * 1024;
 /// Events and figures that are withheld of one contested contact.
 /// At the limit: further ones count at once, on each side.
 pub const WITHHELD_MAX: usize = 1_024;
+/// For how long the cluster remembers what a call was charged. It notices a site's cut well within that time.
+pub const CHARGES_KEPT_MS: u64 = 60_000;
+/// Calls whose charges are forgotten in one second.
+pub const CHARGES_DROPPED_MAX: usize = 512;
 /// Stints of one site whose merge is remembered.
 pub const STINTS_KEPT: usize = 8;
 /// Times in which one agent was not counted that are remembered for a merge.

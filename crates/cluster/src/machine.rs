@@ -29,8 +29,8 @@ use crate::{
     },
     alerts::{Alert, AlertRule},
     alone::{
-        AgentGaps, AwayAgent, Contest, ContestOrigin, CountedEnds, EarlierBinding, FormerStandby,
-        HourBefore, Standby, Stint, TimeOff,
+        AgentGaps, AwayAgent, Charges, Contest, ContestOrigin, CountedEnds, EarlierBinding,
+        FormerStandby, HourBefore, Standby, Stint, TimeOff,
     },
     calls::{
         binding::{Binding, Credential},
@@ -278,6 +278,7 @@ machine_tables! {
             token_creators: TokenCreator { alone: Read, erasure: NoCaller, index: Plain, call: None },
             /// Each side notes its own.
             agent_gaps: AgentGaps { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            charges: Charges { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

@@ -281,7 +281,7 @@ impl Command {
             Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {
                 MergeCommand::Past { ref facts, .. }
-                    if facts.iter().any(|fact| matches!(fact, Past::Worked(_))) =>
+                    if facts.iter().any(|fact| matches!(fact, Past::Worked(_) | Past::LegMinutes { .. })) =>
                 {
                     SAFE_DEFAULTS_SINCE
                 }

@@ -23,7 +23,7 @@ use crate::{
     ids::{ContactId, LegId, NodeId, Ordinal, SiteId, TenantId},
     limits::{CSEQ_LEFT_TO_A_SITE, WITHHELD_MAX},
     machine::Machine,
-    recording::{RecordedDay, monitoring::CallMonitoring},
+    recording::monitoring::CallMonitoring,
     rows::rows,
 };
 
@@ -562,16 +562,6 @@ impl Machine {
             self.withhold(Some(contact), self.dated(vec![figure]))
         {
             figures.iter().for_each(|figure| self.count_now(figure));
-        }
-    }
-
-    /// Counts a recording against its tenant's quota. The majority waits until it knows whose length counts.
-    pub(crate) fn count_recorded_of(&mut self, contact: ContactId, day: RecordedDay) {
-        let may_wait = !self.is_alone() && self.header().machine_version >= MERGED_FEATURES_SINCE;
-        if let Some(Past::Recorded(day)) =
-            self.withhold(may_wait.then_some(contact), Past::Recorded(day))
-        {
-            self.count_recorded(day);
         }
     }
 

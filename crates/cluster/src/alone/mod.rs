@@ -4,8 +4,9 @@
 //! that node's copy of the machine, and `pace` says when it begins and merges. `contest` has the calls that both sides
 //! know. The `merge` brings what is `past`, and then what is `live`. `succession` replaces a standby that is down.
 //! `counted` and `worked` keep a call, and an agent's time, from counting at both sides. `gaps` has the time that a side
-//! has not counted.
+//! has not counted, and `charged` what a call has taken of its tenant's limits.
 
+mod charged;
 mod claims;
 mod consultations;
 mod contest;
@@ -32,6 +33,7 @@ use tandem_routing::{command::Event, versions::SUCCESSION_SINCE};
 
 pub(crate) use self::contest::Proof;
 pub use self::{
+    charged::{Charges, EndedOutsideLeg},
     consultations::{Consultation, ConsultationPart},
     contest::{Contest, Contested, Evidence, Step},
     counted::{Counted, CountedEnds},

@@ -12,7 +12,7 @@ use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
 };
 
-use super::{Consultation, Counted, Evidence, MergeCommand, Rows, Worked};
+use super::{Consultation, Counted, EndedOutsideLeg, Evidence, MergeCommand, Rows, Worked};
 use crate::{
     access::TokenDigest,
     batch::encoded_len,
@@ -79,6 +79,11 @@ pub enum Past {
     Worked(Worked),
     /// The cluster has counted this of a call before the merge brought it back.
     Counted(Counted),
+    /// In place of `Minutes`. It names the leg, because the cluster may have ended that too.
+    LegMinutes {
+        day: u64,
+        ended: EndedOutsideLeg,
+    },
 }
 
 /// The sums of one queue, site, agent or number. It goes by its name, as the history does.
@@ -318,7 +323,12 @@ impl Machine {
             &Past::Minutes { tenant, agent, day, lasted } if day == self.today() => {
                 self.charge(tenant, agent, lasted)
             }
-            Past::Minutes { .. } | Past::OfferedIn(_) | Past::OutsideCall | Past::Counted(_) => {}
+            &Past::LegMinutes { day, ended } if day == self.today() => self.charge_rest(ended),
+            Past::Minutes { .. }
+            | Past::LegMinutes { .. }
+            | Past::OfferedIn(_)
+            | Past::OutsideCall
+            | Past::Counted(_) => {}
             Past::Worked(worked) => self.take_worked(site, worked),
             Past::Consultation(noted) => self.take_figures(site, None, noted.figure().as_slice()),
             Past::Recorded(day) => self.count_recorded(day.clone()),

@@ -68,5 +68,6 @@ impl Machine {
         self.withhold_figures();
         // `keep_records` and `withhold_figures` need these notes, so that they count no end twice.
         self.forget_counted_ends();
+        self.forget_old_charges();
     }
 }

@@ -11,7 +11,7 @@ use tandem_routing::{
 };
 
 use crate::{
-    alone::{Past, Proof},
+    alone::{EndedOutsideLeg, Proof},
     calls::{
         leg::{
             Control, DialogRecord, DialogStage, EndCause, EndingFrom, Leg, LegPhase, LegRole, Owner,
@@ -361,7 +361,7 @@ impl Machine {
         self.forget_consulted_emergency(id);
         self.forget_registered_caller(id);
         if let Some((agent, lasted)) = self.release_outside_leg((tenant, id)) {
-            self.keep_for_merge(&Past::Minutes { tenant, agent, day: self.today(), lasted });
+            self.charge_ended_leg(EndedOutsideLeg { contact, leg: id, tenant, agent, lasted });
             self.note_ended_outside_call(contact, id);
         }
     }

@@ -146,7 +146,7 @@ impl Machine {
     }
 
     pub(crate) fn add_to_catalog(&mut self, made: Made) {
-        self.count_recorded_of(made.about.contact, made.about.share(made.length));
+        self.charge_recording(&made.about, made.length);
         self.add_fact(made.about.contact, &Fact::Made(made));
     }
 }

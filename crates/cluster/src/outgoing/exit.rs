@@ -404,15 +404,13 @@ impl Machine {
         }
     }
 
-    /// Gives back what a leg had reserved. If it was answered, charges its time, and returns who pays for how long.
+    /// Gives back what a leg had reserved. If it was answered, returns who pays for how long.
     pub(crate) fn release_outside_leg(
         &mut self,
         key: (TenantId, LegId),
     ) -> Option<(Option<AgentId>, Millis)> {
         let row = self.remove_outside_leg(key).filter(|row| row.answered.is_some())?;
-        let lasted = self.lasted(&row);
-        self.charge(row.tenant, row.agent, lasted);
-        Some((row.agent, lasted))
+        Some((row.agent, self.lasted(&row)))
     }
 
     /// Gives back what a leg had reserved, and charges nobody, because another side has the leg.

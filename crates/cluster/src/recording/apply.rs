@@ -217,6 +217,13 @@ impl Machine {
         self.recorded_days.insert(day);
     }
 
+    /// Gives back what a recording has taken of its tenant's quota.
+    pub(crate) fn free_recorded(&mut self, tenant: TenantId, day: &RecordedDay) {
+        self.recorded_days.update(&(tenant, day.expires_on), |row| {
+            row.length = Millis(row.length.0.saturating_sub(day.length.0));
+        });
+    }
+
     pub(crate) fn recording_command(
         &mut self,
         proposer: NodeId,
@@ -245,9 +252,7 @@ impl Machine {
             RecordingCommand::LiftHold { contact, .. } => self.add_fact(contact, &Fact::HoldLifted),
             RecordingCommand::Erase { tenant, contact, stretch, ref frees } => {
                 if let Some(day) = frees {
-                    self.recorded_days.update(&(tenant, day.expires_on), |row| {
-                        row.length = Millis(row.length.0.saturating_sub(day.length.0))
-                    });
+                    self.free_recorded(tenant, day);
                 }
                 self.add_fact(contact, &Fact::Erased(stretch));
                 self.tell_of_recording(tenant, contact, RecordingEvent::Erased);

@@ -202,6 +202,7 @@ pub enum TableTag {
     SupervisionAuthor = 147,
     TokenCreator = 148,
     AgentGaps = 149,
+    Charges = 150,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

@@ -20,7 +20,7 @@ use super::{
 use crate::support::programs;
 
 /// The tables that need no row in the state of any sample.
-const EMPTY: [&str; 23] = [
+const EMPTY: [&str; 24] = [
     // These are in the history or the journal, and the readings show them.
     "Feed",
     "Audit",
@@ -48,6 +48,7 @@ const EMPTY: [&str; 23] = [
     "SupervisionAuthor",
     "TokenCreator",
     "AgentGaps",
+    "Charges",
 ];
 
 /// `cluster inspect` finds what the released program found, its digest included, and each table has as many rows.

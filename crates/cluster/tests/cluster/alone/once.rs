@@ -9,13 +9,16 @@ use tandem_cluster::{
     figures::block::{self, BreakSums, Subject, Sums},
     history::{HistoryCommand, outcome::Outcome},
     ids::{LegId, NodeId},
+    limits::CHARGES_KEPT_MS,
     machine::Machine,
 };
 use tandem_routing::{
     command::{Command as QueueCommand, Readiness},
     entity::{AgentInterval, QueueInterval, SiteInterval},
     limits::INTERVAL_MS,
+    name::CallerNumber,
     settings::{Kind, Value},
+    table::{TableTag, table_byte},
     time::{ClusterTime, Millis},
 };
 
@@ -24,7 +27,10 @@ use super::{
     both_sides::{come_back, hear_alone},
     center, counted, cy, log_out, register_cy, set,
 };
-use crate::common::{Sim, TENANT, name};
+use crate::{
+    callbacks::outbound_trunk,
+    common::{Sim, TENANT, answered, name},
+};
 
 /// The sums of the running quarter, by their names.
 fn running<T: Sums>(side: &Machine, subject: Subject) -> BTreeMap<String, T> {
@@ -338,4 +344,67 @@ fn a_colleague_loses_the_call_at_the_site() {
     let sums = queues.counted_lately(queues.queue_named(TENANT, &name("help")).unwrap().id);
     assert_eq!((sums.handled, sums.requeued, sums.abandoned), (1, 1, 1));
     assert_eq!((sums.offered, sums.answered), (2, 2));
+}
+
+// Goal: the minutes of an outside leg that the cluster has ended before it noticed the cut are charged once, whether the site
+// ends it too or the merge brings it back.
+#[test]
+fn outside_minutes_are_charged_once() {
+    for ends_alone in [true, false] {
+        let mut sim = center();
+        outbound_trunk(&mut sim, 3);
+        set(&mut sim, Kind::Queue, "sales", "outside_numbers", Value::List(vec!["+44".into()]));
+        log_out(&mut sim, &["amy", "bob"]);
+        let caller = sim.call(3);
+        sim.answer("cy").unwrap();
+        let contact = sim.leg(caller).contact;
+        let number = CallerNumber::new("+441632960001");
+        let ask = AgentRequest::Consult(Target::Dialled { text: number.clone(), number });
+        sim.propose(1, Command::Converse { contact, ask }).unwrap();
+        let outside = sim.machine.outside_legs().iter().next().unwrap().leg;
+        let answer = Box::new(answered(sim.leg(outside), 3));
+        sim.propose(3, Command::LegAnswered(sim.fact(outside, answer))).unwrap();
+        sim.time += 20_000;
+        let mut lone = Lone::begin(&sim, 3);
+        hang_up(&mut sim, outside);
+        hear_alone(&mut lone, caller);
+        pass(&mut sim, &mut lone, 10_000);
+        if ends_alone {
+            lone.hears_bye(outside);
+        }
+        come_back(lone, &mut sim);
+        if !ends_alone {
+            hang_up(&mut sim, outside);
+        }
+        assert_eq!(sim.machine.usages().get(&(TENANT, None)).unwrap().lasted, Millis(30_000));
+    }
+}
+
+// Goal: a recording that the merge brings back takes its whole length of the quota once, and its charge is forgotten later.
+#[test]
+fn a_revived_recording_is_charged_once() {
+    let mut sim = center();
+    super::record_untold(&mut sim);
+    log_out(&mut sim, &["amy", "bob"]);
+    let caller = sim.call(3);
+    sim.answer("cy").unwrap();
+    sim.time += 20_000;
+    let mut lone = Lone::begin(&sim, 3);
+    let phone = sim.agent_leg("cy").unwrap().id;
+    hang_up(&mut sim, phone);
+    assert_eq!(sim.machine.recorded_length(TENANT), Millis(20_000));
+    hear_alone(&mut lone, caller);
+    pass(&mut sim, &mut lone, 10_000);
+    come_back(lone, &mut sim);
+    hang_up(&mut sim, caller);
+    assert_eq!(sim.machine.recorded_length(TENANT), Millis(30_000));
+
+    let has_charges = |sim: &Sim| {
+        sim.machine.stored_rows().any(|(key, _)| table_byte(&key) == Some(TableTag::Charges as u8))
+    };
+    hang_up(&mut sim, phone);
+    assert!(has_charges(&sim));
+    sim.time += CHARGES_KEPT_MS + 1;
+    sim.propose(1, Command::ExpireDue).unwrap();
+    assert!(!has_charges(&sim));
 }

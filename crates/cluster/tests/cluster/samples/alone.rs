@@ -5,10 +5,10 @@ use std::fmt::Debug;
 use serde::{Serialize, de::DeserializeOwned};
 use tandem_cluster::{
     alone::{
-        Absence, AgentGaps, AgentWorked, AwayAgent, Closing, Consultation, ConsultationPart,
-        Contest, ContestOrigin, Counted, CountedEnds, EarlierBinding, Evidence, Figure,
-        FormerStandby, HourBefore, MergeCommand, Merged, Part, Past, Rows, Stage, Standby, Step,
-        Stint, Sums, TimeGap, TimeOff, Worked,
+        Absence, AgentGaps, AgentWorked, AwayAgent, Charges, Closing, Consultation,
+        ConsultationPart, Contest, ContestOrigin, Counted, CountedEnds, EarlierBinding,
+        EndedOutsideLeg, Evidence, Figure, FormerStandby, HourBefore, MergeCommand, Merged, Part,
+        Past, Rows, Stage, Standby, Step, Stint, Sums, TimeGap, TimeOff, Worked,
     },
     calls::{
         binding::{Binding, PhoneTarget},
@@ -111,6 +111,18 @@ fn what_counts_once_keeps_its_encoding() {
     };
     let worked = Worked { quarter: UTC, passed: Millis(20), agents: vec![agent] };
     check("facts_since_30", &[Past::Worked(worked), Past::Counted(Counted::Call)]);
+}
+
+// Goal: the row and the fact by which a merge charges a call once are read and written as they always were.
+#[test]
+fn charges_keep_their_encoding() {
+    let (tenant, lasted) = (TENANT, Millis(6));
+    let contact = ContactId { group: GROUP, ordinal: Ordinal(4) };
+    let leg = LegId { group: GROUP, ordinal: Ordinal(5) };
+    let recording = Some((ClusterTime(7), RecordedDay { tenant, expires_on: 20, length: lasted }));
+    let row = Charges { contact, tenant, at: ClusterTime(9), legs: vec![(leg, lasted)], recording };
+    let ended = EndedOutsideLeg { contact, leg, tenant, agent: Some(AgentId(3)), lasted };
+    check("charges_since_30", &(row, Past::LegMinutes { day: 20, ended }));
 }
 
 // Goal: these commands, rows and facts are read and written as they always were.
