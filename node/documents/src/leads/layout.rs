@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// A node holds several copies of a request while it works on it.
-const ROWS_PER_REQUEST: usize = 2_000;
+const ROWS_PER_REQUEST: usize = 500;
 /// Every lead of a request repeats the titles of its attributes. Together they take at most so much of it.
 const TITLE_BYTES_PER_REQUEST: usize = 1024 * 1024;
 
