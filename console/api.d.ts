@@ -475,7 +475,7 @@ export interface PlanningMark { id: number; queue: string; from: string; to: str
 export interface ShiftPattern { name: string; hours: string; time_zone: string; agents: string[]; staff: Record<string, number>; queues: string[]; from: string; until: string; }
 export interface SetPlanningRequest { time_zone?: string; absence_percent?: number; grace_ms?: number; idempotency_key: string; tenant: string; }
 export interface PlanningChangedReply { id: number; }
-export interface ImportRequest { file: string; file_name: string; time_zone: string; own_time_zone: string; dates: string; queue: string; named: string; agent: string; skip_unknown: boolean; idempotency_key: string; tenant: string; encoding: string; sheet: string; columns: string[]; values: string[]; handling_unit: string; }
+export interface ImportRequest { file: string; file_name: string; time_zone: string; own_time_zone: string; dates: string; queue: string; named: string; agent: string; skip_unknown: boolean; idempotency_key: string; tenant: string; encoding: string; sheet: string; columns: string[]; values: string[]; handling_unit: string; yes: boolean; }
 export interface ImportReply { import?: PlanningImport; time_zone: string; notes: string[]; reading: string[]; added_ms: number; removed_ms: number; columns: FileColumn[]; values: ColumnValue[]; findings: string[]; }
 export interface FileColumn { place: number; title: string; role: string; }
 export interface FileQuestion { needs: string; cause: string; line: number; column: string; value: string; choices: string[]; titles: string[]; }

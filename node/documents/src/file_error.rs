@@ -26,6 +26,7 @@ pub enum Needs {
     SkipUnreadable,
     KeepEarlier,
     List,
+    Yes,
 }
 
 impl Needs {
@@ -45,6 +46,7 @@ impl Needs {
             Self::SkipUnreadable => "skip_unreadable",
             Self::KeepEarlier => "keep_earlier",
             Self::List => "list",
+            Self::Yes => "yes",
         }
     }
 }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::{
     access::{call, operator, said, start, token},
     configuration::json,
-    support::{Lab, until},
+    support::{Center, Lab, until},
 };
 
 /// Writes three weeks that end yesterday, with so many calls in each half hour from 8 to 18 o'clock of UTC.
@@ -137,4 +137,46 @@ async fn a_planner_loses_a_site() {
     operator(&lab, &format!("forecast remove {}", imported["import"]["id"]));
     assert!(!lab.tandem(&[0], &["forecast", "show"]).status.success());
     lab.end();
+}
+
+// Goal: two Saturdays of overtime remove no shift of the weeks between them until somebody agrees. Added shifts, leave
+// and a new roster need no answer.
+#[tokio::test(flavor = "multi_thread")]
+async fn overtime_stops_before_it_erases_shifts() {
+    let center = Center::open(Lab::start().await).await;
+    center.tandem(&["agent", "put", "ana", "--site", "lon"]);
+    let today = TimeZone::UTC.to_datetime(Timestamp::now()).date();
+    let file = center.lab.file("shifts.csv");
+    let write = |rows: &[(i32, &str)]| {
+        let mut text = "agent,date,start,end,activity\n".to_owned();
+        for &(day, rest) in rows {
+            writeln!(text, "ana,{},{rest}", today + day.days()).unwrap();
+        }
+        fs::write(&file, text).unwrap();
+    };
+    let import = ["shift", "import", file.to_str().unwrap(), "--zone", "UTC"];
+    let with = |option: &str| center.tandem(&[&import[..], &[option]].concat());
+    let hours = |reply: &Value| reply["removed_ms"].as_u64().unwrap() / 3_600_000;
+    let week = |times: &'static str| Vec::from_iter((2..7).map(|day| (day, times)));
+
+    write(&week("09:00,17:00,"));
+    center.tandem(&import);
+    write(&week("18:00,23:00,"));
+    assert_eq!(hours(&center.tandem(&import)), 40);
+    let mut leave = week(",,leave");
+    leave[0] = (2, "18:00,23:00,");
+    write(&leave);
+    assert_eq!(hours(&center.tandem(&import)), 20);
+    write(&week("09:00,17:00,"));
+    center.tandem(&import);
+
+    write(&[(1, "09:00,13:00,"), (8, "09:00,13:00,")]);
+    let (_, refusal) = center.refused(&import);
+    for part in ["would remove 40 h from ana", "--add", "--yes"] {
+        assert!(refusal.contains(part), "{refusal}");
+    }
+    assert_eq!(hours(&with("--dry-run")), 40, "the refused import has removed nothing");
+    assert_eq!(hours(&with("--add")), 0);
+    assert_eq!(hours(&with("--yes")), 40);
+    center.close().await;
 }

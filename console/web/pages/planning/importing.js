@@ -87,7 +87,8 @@ export function ImportForm({ kind, zone }) {
   });
   const run = async () => {
     if (!planned) return undefined;
-    const reply = await change(planned.request.real, planned.request.body);
+    // The plan has shown what is removed, so the button is the answer.
+    const reply = await change(planned.request.real, { ...planned.request.body, yes: true });
     closeDialog();
     file.remember();
     const done = (isHistory ? t.planning.importedContacts : t.planning.importedShifts)(count(reply.import?.count));

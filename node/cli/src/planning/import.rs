@@ -80,6 +80,9 @@ pub(super) struct Shifts {
     /// Add the file's shifts to those that its agents have, instead of replacing them.
     #[arg(long)]
     add: bool,
+    /// Replace the shifts even if that removes more than twice the hours that the file has.
+    #[arg(long)]
+    yes: bool,
     /// What an activity, a status or the title of an event means: work, time-off or cancelled. A value that ends in * stands
     /// for all that begin like it.
     #[arg(long, value_name = "MEANING=VALUE", help_heading = READING_HEADING)]
@@ -165,11 +168,12 @@ impl History {
 
 impl Shifts {
     pub(super) async fn import(self, mut session: Session, form: Form) -> Result<(), CliError> {
-        let Self { source, agent, skip_unknown, add, value } = self;
+        let Self { source, agent, skip_unknown, add, yes, value } = self;
         let bytes = source.whole(source.open()?)?;
         let request = api::ImportRequest {
             agent: agent.unwrap_or_default(),
             skip_unknown,
+            yes,
             values: value,
             ..source.request(&session, bytes)
         };

@@ -20,9 +20,11 @@ pub struct Difference {
     pub added_ms: u64,
     pub removed_ms: u64,
     pub notes: Vec<String>,
+    /// Why the import must not run until somebody agrees.
+    pub doubt: Option<String>,
 }
 
-/// What the agents lose of one pattern, or of earlier imports.
+/// What some agents lose, as of one pattern or of earlier imports.
 #[derive(Default)]
 struct Loss {
     ms: u64,
@@ -53,6 +55,38 @@ fn named(agents: &BTreeSet<Name>) -> String {
     some_of(&Vec::from_iter(agents.iter().map(Name::to_string)))
 }
 
+fn hours(ms: u64) -> f64 {
+    (ms as f64 / 36_000.0).round() / 100.0
+}
+
+/// How much of an agent's shifts goes only because the file replaces them. Time off that the file names is meant to go.
+fn displaced_ms(roster: &Roster, agent: &Name, shifts: &[Span], after: &ByAgent) -> u64 {
+    let Some(own) = roster.agents.get(agent) else { return 0 };
+    // A file of one day that only cancels the agent's shifts says nothing of any other day.
+    let is_one_day = roster.covers.end - roster.covers.start < DAY_MS + DAY_MS / 2;
+    if own.is_empty() && is_one_day {
+        return 0;
+    }
+    let time_off = match roster.breaks.get(agent) {
+        Some(away) => joined(away.days.iter().chain(&away.hours).cloned().collect()),
+        None => Vec::new(),
+    };
+    lacking_ms(agent, &without(shifts, &time_off), after)
+}
+
+/// A file that displaces more than twice the time of its own shifts is more likely overtime than a new roster.
+fn doubt_about(roster: &Roster, displaced: &Loss) -> Option<String> {
+    let brought_ms: u64 = roster.agents.values().flatten().map(|span| span.end - span.start).sum();
+    (displaced.ms > 2 * brought_ms).then(|| {
+        format!(
+            "the file has {} h of shifts, and would remove {} h from {}",
+            hours(brought_ms),
+            hours(displaced.ms),
+            named(&displaced.agents)
+        )
+    })
+}
+
 impl Difference {
     pub fn of(
         sources: &Sources,
@@ -64,6 +98,7 @@ impl Difference {
         let mut difference = Self::default();
         let mut losses = BTreeMap::<Option<Name>, Loss>::new();
         let mut not_named = BTreeSet::new();
+        let mut displaced = Loss::default();
         // A shift of the last day may last into the days after it.
         let end = spec.to.0 + 2 * DAY_MS;
         for start in (spec.from.0..end).step_by(PIECE_MS as usize) {
@@ -74,6 +109,13 @@ impl Difference {
             let before = by_agent(&rows, &piece);
             difference.added_ms += all_lacking_ms(&after, &before);
             difference.removed_ms += all_lacking_ms(&before, &after);
+            for (agent, shifts) in &before {
+                let lost_ms = displaced_ms(roster, agent, shifts, &after);
+                if lost_ms > 0 {
+                    displaced.ms += lost_ms;
+                    displaced.agents.insert(agent.clone());
+                }
+            }
             for row in rows.iter().filter(|row| row.agent.id != STAND_IN) {
                 let agent = &row.agent.name;
                 let shifts: Vec<Span> = within(&row.shifts, &piece).collect();
@@ -90,6 +132,9 @@ impl Difference {
             }
         }
         let replaces = earlier == Earlier::Replaced && !roster.agents.is_empty();
+        if replaces {
+            difference.doubt = doubt_about(roster, &displaced);
+        }
         difference.notes = notes_on(&losses);
         let is_replaced =
             |loss: &Loss| loss.agents.iter().any(|agent| roster.agents.contains_key(agent));
@@ -106,9 +151,10 @@ impl Difference {
         Ok(difference)
     }
 
-    pub fn unknown(why: &str) -> Self {
+    pub fn unknown(why: &str, earlier: Earlier) -> Self {
         let note = format!("what the import adds and removes is not known: {why}");
-        Self { notes: vec![note], ..Self::default() }
+        let doubt = (earlier == Earlier::Replaced).then(|| note.clone());
+        Self { notes: vec![note], doubt, ..Self::default() }
     }
 }
 
@@ -118,8 +164,7 @@ fn notes_on(losses: &BTreeMap<Option<Name>, Loss>) -> Vec<String> {
             Some(name) => format!("the pattern {name}"),
             None => "earlier imports".to_owned(),
         };
-        let hours = (loss.ms as f64 / 36_000.0).round() / 100.0;
-        format!("the file removes {hours} h of {source} from {}", named(&loss.agents))
+        format!("the file removes {} h of {source} from {}", hours(loss.ms), named(&loss.agents))
     };
     let mut notes: Vec<String> = losses.iter().take(SOURCES_SHOWN).map(note).collect();
     if losses.len() > SOURCES_SHOWN {

@@ -272,9 +272,15 @@ impl Api {
             match self.in_turn(&asked.tenant, Weight::Light, Wanted::Always, compare).await {
                 Ok(difference) => difference,
                 // An earlier import that cannot be read is repaired by importing its file again, so that must stay possible.
-                Err(error) if run == Run::Real => Difference::unknown(error.message()),
+                Err(error) if run == Run::Real => Difference::unknown(error.message(), earlier),
                 Err(error) => return Err(error),
             };
+        if let Some(doubt) = difference.doubt.filter(|_| run == Run::Real && !asked.yes) {
+            let why = Question::new(Needs::Yes, doubt).advise(
+                "give --add to keep the shifts that the agents have, or --yes to replace them",
+            );
+            return Err(unreadable(format!("{why}; nothing was imported"), &why));
+        }
         notes.extend(difference.notes);
         let import = match run {
             Run::Plan => shown(PLANNED, &spec),
