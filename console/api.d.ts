@@ -262,7 +262,7 @@ export interface ListCallerListsReply { as_of?: AsOf; lists: CallerList[]; dial_
 export interface CallerList { name: string; callers: number; prefixes: number; numbers: string[]; outdated: number; do_not_call: boolean; registered: number; register_date_utc_ms: number; warnings: string[]; oldest_register_date_utc_ms: number; }
 export interface LoadRegisterRequest { tenant: string; idempotency_key: string; load: number; begin?: RegisterBegin; part?: RegisterPart; finish?: RegisterFinish; check?: RegisterBegin; }
 export interface ImportCallersRequest { file: string; encoding: string; sheet: string; columns: string[]; tenant: string; list: string; idempotency_key: string; }
-export interface ImportRegisterRequest { file: string; encoding: string; sheet: string; columns: string[]; tenant: string; list: string; idempotency_key: string; date_utc_ms: number; dial_region: string; keep_earlier: boolean; skip_unreadable: boolean; }
+export interface ImportRegisterRequest { file: string; encoding: string; sheet: string; columns: string[]; tenant: string; list: string; idempotency_key: string; date_utc_ms: number; dial_region: string; keep_earlier: boolean; skip_unreadable: boolean; yes: boolean; }
 export interface FileReply { columns: FileColumn[]; values: ColumnValue[]; added: number; changed: number; removed: number; unchanged: number; left_out: number; notes: string[]; }
 export interface RegisterBegin { list: string; date_utc_ms: number; changed_areas: number[]; numbers: number; }
 export interface RegisterPart { after: number; numbers: number[]; }

@@ -85,6 +85,13 @@ async function loadsARegister(ada) {
   assert.match((await addChanges("4155550143")).message, /begin with \+1415, and would pass for their whole register/);
   assert.equal((await addChanges("2025550199")).status, 200);
   assert.equal(await registered(), 23);
+
+  // Goal: a program replaces a register by one of less than half its size only if it says yes.
+  const small = { list: "national", file, date_utc_ms: 1 };
+  assert.equal((await ada.call("Callers/ImportRegister", small)).question.needs, "yes");
+  assert.equal(await registered(), 23);
+  await ada.call("Callers/ImportRegister", { ...small, yes: true });
+  assert.equal(await registered(), 1);
 }
 
 async function importsArticles(ada) {

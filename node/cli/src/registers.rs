@@ -168,12 +168,9 @@ impl Load {
             return self.warn_if_unused(session, &known).await;
         }
         understood.say();
-        if !self.add && !self.yes && before > 2 * numbers.len() as u64 {
-            output::say(&format!(
-                "{} numbers would replace the {before} of {}, and the others could be called; --add keeps them",
-                numbers.len(),
-                self.list
-            ));
+        let doubt = rules.earlier.doubt(&self.list, before, numbers.len());
+        if let Some(doubt) = doubt.filter(|_| !self.yes) {
+            output::say(&format!("{doubt}; --add keeps them"));
             output::confirm()?;
         }
         let step = async |load, step, key: &str| {

@@ -50,7 +50,8 @@ export function LoadRegister() {
       skip_unreadable,
     }),
     plan: (request) => call("Callers.PlanRegister", request),
-    send: (request) => change("Callers.ImportRegister", request),
+    // The plan has shown what is removed, so the button is the answer.
+    send: (request) => change("Callers.ImportRegister", { ...request, yes: true }),
     fields: html`
       <div class="form">
         ${field(t.callers.roles.list, picker("list", list, setList, { required: true }))}

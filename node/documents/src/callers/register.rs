@@ -45,6 +45,17 @@ impl Earlier {
             (_, false) => Self::Replaced,
         }
     }
+
+    /// Why a load of so many numbers must not run until somebody agrees: it would leave less than half of the register.
+    #[must_use]
+    pub fn doubt(self, list: &str, registered: u64, loaded: usize) -> Option<String> {
+        let shrinks = matches!(self, Self::Replaced) && registered > 2 * loaded as u64;
+        shrinks.then(|| {
+            format!(
+                "{loaded} numbers would replace the {registered} of {list}, and the others could be called"
+            )
+        })
+    }
 }
 
 /// What becomes of a line without a number.

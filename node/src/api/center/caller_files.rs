@@ -17,6 +17,8 @@ use crate::{
         self, CallerFile, Lists,
         register::{self, Earlier, Rules, Unreadable},
     },
+    errors::reason::unreadable,
+    file_error::{Needs, Question},
     lines,
     saved::SavedAs,
     view::View,
@@ -178,6 +180,7 @@ impl Api {
                 "the register protects nobody until {list} is one of the tenant's do-not-call lists"
             ));
         }
+        let earlier = rules.earlier;
         let file = asked.file.clone();
         let read = move || {
             let (text, mut numbers) = (saved.text(&file, IMPORT_BYTES_MAX)?, Vec::new());
@@ -188,6 +191,14 @@ impl Api {
             Ok((found.skipped + all - numbers.len(), found, numbers))
         };
         let (left_out, found, numbers) = files::read(read).await?;
+        if let Some(doubt) = earlier.doubt(list.as_str(), registered, numbers.len()) {
+            if run == Run::Real && !asked.yes {
+                let why = Question::new(Needs::Yes, doubt)
+                    .advise("set keep_earlier to keep them, or yes to replace them");
+                return Err(unreadable(format!("{why}; nothing was changed"), &why));
+            }
+            notes.push(doubt);
+        }
         self.check_changed_areas(&asked.tenant, &list, Vec::from_iter(found.changed_areas)).await?;
         match run {
             Run::Real => self.load_all(&asked, &numbers).await?,
