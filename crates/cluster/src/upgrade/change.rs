@@ -57,12 +57,6 @@ impl Change {
         Self::LeadZones,
     ];
 
-    /// True when it can stop calls, phones or campaigns.
-    #[must_use]
-    pub const fn stops_work(self) -> bool {
-        matches!(self, Self::CallbacksWithoutCountry | Self::FlowTransfers | Self::CampaignHours)
-    }
-
     /// True when a setting has the old behavior.
     #[must_use]
     pub const fn can_be_kept(self) -> bool {

@@ -24,6 +24,29 @@ pub struct Planned {
     pub affected: Vec<Affected>,
 }
 
+impl Planned {
+    /// True when it can stop calls, phones or campaigns in this center.
+    #[must_use]
+    pub fn stops_work(&self) -> bool {
+        let affects = |wanted: Kind| {
+            self.affected
+                .iter()
+                .any(|one| matches!(one, Affected::Thing { kind, .. } if *kind == wanted))
+        };
+        match self.change {
+            Change::CallbacksWithoutCountry
+            | Change::FlowTransfers
+            | Change::CampaignHours
+            | Change::LeadZones => true,
+            // Every center that can call out has this in its plan, also if it has never called anybody back.
+            Change::ForeignCallbacks => affects(Kind::Queue),
+            // A flow may turn the caller away. A script or a widget only loses an attribute.
+            Change::CardNumbers => affects(Kind::Flow),
+            _ => false,
+        }
+    }
+}
+
 /// Something that behaves differently after the raise.
 #[derive(Debug, Clone)]
 pub enum Affected {

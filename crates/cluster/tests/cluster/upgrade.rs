@@ -2,7 +2,7 @@
 
 use tandem_cluster::{
     command::Command,
-    upgrade::{Change, Kept},
+    upgrade::{Change, Kept, Planned},
 };
 use tandem_routing::{
     command::Command as QueueCommand,
@@ -13,13 +13,12 @@ use tandem_routing::{
 use crate::common::{Sim, TENANT, name};
 
 fn set(sim: &mut Sim, queue: &str, key: &str, edit: Edit) {
+    set_of(sim, (Kind::Queue, queue), key, edit);
+}
+
+fn set_of(sim: &mut Sim, (kind, of): (Kind, &str), key: &str, edit: Edit) {
     let changes = vec![settings::Change { key: key.to_owned(), edit }];
-    let spec = SettingsSpec {
-        kind: Kind::Queue,
-        name: name(queue),
-        changes,
-        if_missing: IfMissing::Create,
-    };
+    let spec = SettingsSpec { kind, name: name(of), changes, if_missing: IfMissing::Create };
     sim.queue(QueueCommand::ChangeSettings { tenant: TENANT, spec: spec.into() }).unwrap();
 }
 
@@ -36,6 +35,12 @@ fn released_center() -> Sim {
 fn affected(sim: &Sim, change: Change) -> Vec<String> {
     let plan = sim.machine.upgrade_plan().into_iter().filter(|planned| planned.change == change);
     plan.flat_map(|planned| planned.affected).map(|thing| thing.named(&sim.machine)).collect()
+}
+
+/// The changes that hold the upgrade.
+fn stopping(sim: &Sim) -> Vec<Change> {
+    let plan = sim.machine.upgrade_plan().into_iter();
+    plan.filter(Planned::stops_work).map(|planned| planned.change).collect()
 }
 
 /// Whether `silent` plays a notice, `medical` pauses a recording, holds are private, and agents are told.
@@ -59,7 +64,7 @@ fn the_plan_names_what_will_change() {
     assert!(affected(&sim, Change::NeverRecorded).contains(&"queue medical".to_owned()));
     assert!(!affected(&sim, Change::NeverRecorded).contains(&"queue silent".to_owned()));
     assert_eq!(affected(&sim, Change::TellAgents), ["tenant default"]);
-    assert!(!sim.machine.upgrade_plan().iter().any(|planned| planned.change.stops_work()));
+    assert!(stopping(&sim).is_empty());
 
     set(&mut sim, "silent", "callback.key", Edit::Set("1".into()));
     assert_eq!(affected(&sim, Change::CallbacksWithoutCountry), ["queue silent"]);
@@ -81,6 +86,34 @@ fn the_plan_knows_callbacks_by_the_api() {
     let contact = sim.leg(legs[3]).contact;
     sim.queue(QueueCommand::CallBack { contact, to: None }).unwrap();
     assert_eq!(affected(&sim, Change::CallbacksWithoutCountry), ["queue sales"]);
+}
+
+// Goal: foreign callbacks, card numbers and leads' zones hold the upgrade where a queue, a flow or a campaign can lose calls by
+// them. A center that only can call out does not wait.
+#[test]
+fn what_can_stop_calls_holds_the_upgrade() {
+    let mut sim = released_center();
+    crate::callbacks::outbound_trunk(&mut sim, 1);
+    let countries = Edit::Set(Value::List(vec!["+44".into()]));
+    set_of(&mut sim, (Kind::Tenant, "default"), "countries", countries);
+    assert_eq!(affected(&sim, Change::ForeignCallbacks).len(), 1);
+    assert!(stopping(&sim).is_empty());
+
+    set(&mut sim, "silent", "callback.key", Edit::Set("1".into()));
+    assert_eq!(stopping(&sim), [Change::ForeignCallbacks]);
+
+    let steps = vec![
+        Value::table([
+            ("name", "account".into()),
+            ("collect", Value::List(vec!["enter-account".into()])),
+            ("digits_max", Value::Whole(16)),
+        ]),
+        Value::table([("name", "line".into()), ("queue", "sales".into())]),
+    ];
+    set_of(&mut sim, (Kind::Flow, "main"), "step", Edit::Set(Value::List(steps)));
+    assert_eq!(stopping(&sim), [Change::ForeignCallbacks, Change::CardNumbers]);
+
+    assert!(Planned { change: Change::LeadZones, affected: Vec::new() }.stops_work());
 }
 
 // Goal: each kept change stays out, alone, also after other changes of its rows. A reset lets it in.

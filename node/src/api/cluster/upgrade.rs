@@ -26,7 +26,7 @@ fn shown(machine: &Machine, planned: &Planned) -> api::UpgradeChange {
         name: change.name().to_owned(),
         effect: change.effect().to_owned(),
         step: change.step().to_owned(),
-        stops_work: change.stops_work(),
+        stops_work: planned.stops_work(),
         can_be_kept: change.can_be_kept(),
         affected: planned.affected.iter().map(|thing| thing.named(machine)).collect(),
     }

@@ -8,7 +8,12 @@ mod marker;
 use std::{io, path::Path, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
-use tandem_cluster::{command::Command, ids::NodeId, machine::MACHINE_VERSION, upgrade::Kept};
+use tandem_cluster::{
+    command::Command,
+    ids::NodeId,
+    machine::MACHINE_VERSION,
+    upgrade::{Kept, Planned},
+};
 use tandem_proto::cluster::v1 as wire;
 use tonic::Status;
 
@@ -95,7 +100,7 @@ pub(crate) async fn raise(core: &Core, config: &Config) -> Result<Option<Command
         return Ok(None);
     }
     let is_accepted = decision.accepted == MACHINE_VERSION;
-    if !is_accepted && plan.iter().any(|planned| planned.change.stops_work()) {
+    if !is_accepted && plan.iter().any(Planned::stops_work) {
         tracing::warn!("the upgrade holds itself; `tandem cluster upgrade plan` says why");
         // It follows the last decision at once, so that an operator's next one is later.
         adopt(config, Decision::new(decision.utc_ms.saturating_add(1), Course::Hold)).await?;
