@@ -23,7 +23,11 @@ use super::{
 };
 use crate::{
     api::{Api, files::Run},
-    cluster::storage::{GROUP, Store, leads::OnDisk},
+    cluster::{
+        consensus::Then,
+        storage::{GROUP, Store, leads::OnDisk},
+    },
+    errors::rejections::outcome,
     leads::{LeftOut, Report, as_its_consent, is_bare_no},
     view::View,
 };
@@ -79,13 +83,16 @@ impl Api {
         .await
     }
 
+    /// These commands name no tenant to the audit, so the log would refuse them in the name of a tenant's own credential.
     async fn propose_in_parts(
         &self,
         numbers: &BTreeSet<CallerNumber>,
         command: impl Fn(Vec<CallerNumber>) -> CampaignCommand,
     ) -> Result<(), Status> {
+        let core = self.core()?;
         for part in Vec::from_iter(numbers.iter().cloned()).chunks(LIST_CHANGES_MAX) {
-            self.propose(command(part.to_vec()).into(), String::new()).await?;
+            let command = command(part.to_vec()).into();
+            outcome(core.decide(command, None, self.within(), Then::Forget).await)?;
         }
         Ok(())
     }
