@@ -14,8 +14,6 @@ use tandem_cluster::{
         CampaignCommand,
         dialler::{Dialler, ROUND, Staff, Surroundings, Survey},
         lead::NumberSet,
-        reading::Disk,
-        stored::Stored,
     },
     history::read::{History, Reader},
     ids::{QueueId, TenantId},
@@ -34,8 +32,8 @@ use crate::{
     cluster::{
         consensus::{Core, Office, Then},
         storage::{
-            GROUP, Store, history,
-            leads::{OnDisk, campaigns_of},
+            Store, history,
+            leads::{OnDisk, campaigns_of, leads_with},
             read_aside, registers,
         },
     },
@@ -228,17 +226,7 @@ async fn refusing_elsewhere(
     if campaigns.len() < 2 {
         return Ok(BTreeSet::new());
     }
-    let read = move |store: &Store| {
-        let (disk, mut leads) = (OnDisk(store), Vec::new());
-        for campaign in campaigns {
-            for number in disk.having(&numbers, |number| Stored::holder(GROUP, campaign, number))? {
-                leads.extend(
-                    disk.lead_with_number(GROUP, campaign, number)?.map(|(_, lead)| lead.numbers),
-                );
-            }
-        }
-        Ok(leads)
-    };
+    let read = move |store: &Store| leads_with(store, &campaigns, &numbers);
     let mut leads = read_aside(&core.store, read).await?;
     core.view(|replica, _| {
         leads

@@ -21,15 +21,12 @@ use tandem_routing::{
 };
 use tonic::Status;
 
+use super::refusals::{KnownNumbers, may_lack_numbers};
 use crate::{
     api::{Api, contacts::find_ended, desk::find, name},
     cluster::{
         consensus::Then,
-        storage::{
-            GROUP, Store,
-            leads::{OnDisk, campaigns_of, numbers_beside},
-            read_aside,
-        },
+        storage::{GROUP, Store, leads::OnDisk, read_aside},
     },
     errors::rejections::{outcome, refusal},
     view::{View, contact_id, explain::Subject},
@@ -194,14 +191,21 @@ impl Api {
                 CampaignCommand::OptOut { tenant, contact: Some(contact), numbers }
             }
             (None, _) => {
-                let (owner, numbers) = self
+                let (owner, known) = self
                     .numbers_of_caller(&asked.tenant, contact, (agent_id, &agent))
                     .await?
                     .ok_or_else(|| refusal(&CampaignRejection::LeadMustBeOnTheLine.into()))?;
-                if owner != tenant {
-                    return self.opt_out_abroad(tenant, (owner, contact), numbers).await;
+                let numbers = Vec::from_iter(known.numbers);
+                if owner == tenant {
+                    let command =
+                        CampaignCommand::OptOut { tenant, contact: Some(contact), numbers };
+                    // The log would take the repetition with all numbers for done, if it knew the key.
+                    let key = if known.is_complete { asked.idempotency_key } else { String::new() };
+                    self.propose(command.into(), key).await?;
+                } else {
+                    self.opt_out_abroad(tenant, (owner, contact), numbers).await?;
                 }
-                CampaignCommand::OptOut { tenant, contact: Some(contact), numbers }
+                return if known.is_complete { Ok(()) } else { Err(may_lack_numbers()) };
             }
         };
         self.propose(command.into(), asked.idempotency_key).await.map(drop)
@@ -228,7 +232,7 @@ impl Api {
         tenant: &str,
         id: ContactId,
         (agent_id, agent): (AgentId, &Name),
-    ) -> Result<Option<(TenantId, Vec<CallerNumber>)>, Status> {
+    ) -> Result<Option<(TenantId, KnownNumbers)>, Status> {
         let core = self.core()?;
         let live = core.view(|replica, _| replica.0.queue().contacts().get(&id).cloned());
         let subject = match live {
@@ -242,13 +246,13 @@ impl Api {
         let look = |view: View<'_>| {
             let has_had = contact.agent() == Some(agent_id)
                 || contact.tenant == view.tenant && subject.has_had(view, agent);
-            Ok((has_had && contact.caller.is_dialable())
-                .then(|| campaigns_of(view.machine, contact.tenant)))
+            Ok(has_had && contact.caller.is_dialable())
         };
-        let Some(campaigns) = self.look(tenant, 0, look).await?.1 else { return Ok(None) };
-        let caller = contact.caller.clone();
-        let read =
-            move |store: &Store| Ok(Vec::from_iter(numbers_beside(store, &campaigns, &caller)?));
-        Ok(Some((contact.tenant, self.read_history(read).await?.0)))
+        if !self.look(tenant, 0, look).await?.1 {
+            return Ok(None);
+        }
+        let mut known = self.numbers_of_leads(contact.tenant, vec![contact.caller.clone()]).await?;
+        known.numbers.insert(contact.caller.clone());
+        Ok(Some((contact.tenant, known)))
     }
 }

@@ -25,14 +25,49 @@ use crate::{
     api::{Api, files::Run},
     cluster::{
         consensus::Then,
-        storage::{GROUP, Store, leads::OnDisk},
+        storage::{
+            GROUP, Store,
+            leads::{OnDisk, campaigns_of, leads_with},
+        },
     },
     errors::rejections::outcome,
     leads::{LeftOut, Report, as_its_consent, is_bare_no},
     view::View,
 };
 
+/// The numbers of some people, as far as a node knows them.
+pub(super) struct KnownNumbers {
+    pub(super) numbers: BTreeSet<CallerNumber>,
+    /// False while the node is still fetching leads that may have more.
+    pub(super) is_complete: bool,
+}
+
+pub(super) fn may_lack_numbers() -> Status {
+    Status::unavailable(
+        "the opt-out holds, but this node is still fetching its history, and may lack the person's other numbers; repeat \
+         it at another node, or later",
+    )
+}
+
 impl Api {
+    /// All numbers of the tenant's leads that have one of these.
+    pub(super) async fn numbers_of_leads(
+        &self,
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+    ) -> Result<KnownNumbers, Status> {
+        let campaigns = self.core()?.view(|replica, _| campaigns_of(&replica.0, tenant));
+        if campaigns.is_empty() {
+            return Ok(KnownNumbers { numbers: BTreeSet::new(), is_complete: true });
+        }
+        let read = move |store: &Store| leads_with(store, &campaigns, &numbers);
+        let (leads, is_fetching) = self.read_history(read).await?;
+        Ok(KnownNumbers {
+            numbers: leads.into_iter().flatten().collect(),
+            is_complete: !is_fetching,
+        })
+    }
+
     /// Those of these numbers whose refusal is noted on the disk.
     pub(in crate::api) async fn refusals_among(
         &self,

@@ -74,19 +74,20 @@ pub(crate) fn has_rows_of(
         || first_in(store, (&from, &to), |_, _| Some(()))?.is_some())
 }
 
-/// All numbers of the leads that have this one, in any of these campaigns.
-pub(crate) fn numbers_beside(
+/// The numbers of each lead that has one of these, in any of these campaigns.
+pub(crate) fn leads_with(
     store: &Store,
     campaigns: &[CampaignId],
-    number: &CallerNumber,
-) -> Result<BTreeSet<CallerNumber>, StoreError> {
-    let mut numbers = BTreeSet::from([number.clone()]);
-    for campaign in campaigns {
-        if let Some((_, lead)) = OnDisk(store).lead_with_number(GROUP, *campaign, number)? {
-            numbers.extend(lead.numbers);
+    numbers: &[CallerNumber],
+) -> Result<Vec<Vec<CallerNumber>>, StoreError> {
+    let (disk, mut leads) = (OnDisk(store), Vec::new());
+    for &campaign in campaigns {
+        for number in disk.having(numbers, |number| Stored::holder(GROUP, campaign, number))? {
+            let lead = disk.lead_with_number(GROUP, campaign, number)?;
+            leads.extend(lead.map(|(_, lead)| lead.numbers));
         }
     }
-    Ok(numbers)
+    Ok(leads)
 }
 
 /// The other numbers of a person who has these, by their leads and by the attempts to call them.
@@ -96,9 +97,9 @@ pub(crate) fn other_numbers(
     campaigns: &[CampaignId],
     spellings: &[CallerNumber],
 ) -> Result<BTreeSet<CallerNumber>, StoreError> {
-    let mut numbers = BTreeSet::new();
+    let leads = leads_with(store, campaigns, spellings)?;
+    let mut numbers: BTreeSet<CallerNumber> = leads.into_iter().flatten().collect();
     for number in spellings {
-        numbers.extend(numbers_beside(store, campaigns, number)?);
         let [from, to] = Stored::tries(GROUP, tenant, number);
         for (_, value) in store.history_between(&from, &to, ROWS_PER_PAGE)? {
             numbers.extend(
