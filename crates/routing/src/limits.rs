@@ -78,7 +78,7 @@ pub const CALENDAR_SOURCE_LEN_MAX: usize = 16_384;
 /// At the limit: refused.
 pub const LISTED_CALLERS_MAX: usize = 200_000;
 /// Callers in all lists, up to which `callers add opted-out` takes further ones.
-/// At the limit: refused. No campaign has called anybody since the lists were full.
+/// At the limit: a lead still enters the list, any other person is noted on disk, and a prefix is refused.
 pub const LISTED_WITH_OPT_OUTS_MAX: usize = 2 * LISTED_CALLERS_MAX;
 /// Callers in one change of a list.
 /// At the limit: refused; `tandem callers` splits longer changes.

@@ -20,6 +20,7 @@ use tandem_proto::api::v1 as api;
 use tandem_routing::{command::Rejection, name::Name, settings::campaign::CampaignRules};
 use tonic::{Request, Response, Status};
 
+pub(super) use self::refusals::only_opts_out;
 use super::{Answer, Api, files::Run, name, name_if_any};
 use crate::{errors::rejections::refused, rpc::campaigns_server::Campaigns, view::View};
 

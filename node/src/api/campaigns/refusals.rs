@@ -1,4 +1,4 @@
-//! The refusals that an import brings, and those that it meets (invariant K3).
+//! The refusals that an import or a change of the list `opted-out` brings, and those that an import meets (invariant K3).
 //!
 //! A person whom a campaign has enters the list `opted-out`. Any other who has refused is noted on the disk,
 //! because an export can have more of them than the lists take. They enter the list when an import brings them again.
@@ -6,13 +6,19 @@
 use std::collections::BTreeSet;
 
 use tandem_cluster::{
+    access::AccessRejection,
+    audit::{Note, Thing, Verdict},
     campaigns::{CampaignCommand, reading::Disk, stored::Stored},
+    command::{Command, Rejection},
     ids::TenantId,
 };
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
+    command::{Command as QueueCommand, ListSpec, Rejection as QueueRejection},
+    entity::Matches,
     limits::LIST_CHANGES_MAX,
     name::{CallerNumber, Name},
+    settings::{Value, campaign::OPTED_OUT},
 };
 use tonic::Status;
 
@@ -49,7 +55,90 @@ pub(super) fn may_lack_numbers() -> Status {
     )
 }
 
+/// The people whom a change of a list opts out. A prefix is no person.
+fn refusing_in(change: &ListSpec) -> BTreeSet<CallerNumber> {
+    if change.list.as_str() != OPTED_OUT {
+        return BTreeSet::new();
+    }
+    let whole = change.add.iter().filter(|(_, matches)| **matches == Matches::Exactly);
+    whole.map(|(number, _)| number).filter(|number| number.is_dialable()).cloned().collect()
+}
+
+/// True when a change only opts people out, so that it needs no room in the lists.
+pub(in crate::api) fn only_opts_out(change: &ListSpec) -> bool {
+    !change.add.is_empty()
+        && change.remove.is_empty()
+        && refusing_in(change).len() == change.add.len()
+}
+
 impl Api {
+    /// Changes a list. A person who enters `opted-out` does so with all their numbers, also when the lists are full.
+    pub(in crate::api) async fn change_list(
+        &self,
+        tenant: TenantId,
+        change: ListSpec,
+        idempotency_key: String,
+    ) -> Result<(), Status> {
+        let people = refusing_in(&change);
+        let needs_no_room = only_opts_out(&change);
+        let command = QueueCommand::ChangeList { tenant, change };
+        let can_note = self.core()?.view(|replica, _| replica.0.has_campaign_guards());
+        if people.is_empty() || !can_note {
+            return self.change(command, idempotency_key).await.map(drop);
+        }
+        let result = self.send(Command::Queue(command), idempotency_key, self.within()).await?;
+        let is_full = matches!(
+            result,
+            Ok(Err(Rejection::Queue(QueueRejection::LimitReached { .. })
+                | Rejection::Access(AccessRejection::ShareMustHaveRoom { .. })))
+        );
+        if is_full && needs_no_room {
+            let added = [("added", Value::Whole(people.len() as u64))];
+            let things = vec![Thing::named("list", OPTED_OUT, added)];
+            self.note_first(Note { tenant, verdict: Verdict::Done, things }).await?;
+        } else {
+            outcome(result)?;
+        }
+        let known = self.numbers_of_leads(tenant, people.iter().cloned().collect()).await?;
+        self.opt_out(tenant, &known.numbers).await?;
+        if is_full {
+            self.note_new_refusals(tenant, people).await?;
+        }
+        if known.is_complete { Ok(()) } else { Err(may_lack_numbers()) }
+    }
+
+    async fn opt_out(
+        &self,
+        tenant: TenantId,
+        numbers: &BTreeSet<CallerNumber>,
+    ) -> Result<(), Status> {
+        self.propose_in_parts(numbers, |numbers| CampaignCommand::OptOut {
+            tenant,
+            contact: None,
+            numbers,
+        })
+        .await
+    }
+
+    /// Notes on the disk those of these numbers that have not refused before.
+    async fn note_new_refusals(
+        &self,
+        tenant: TenantId,
+        mut numbers: BTreeSet<CallerNumber>,
+    ) -> Result<(), Status> {
+        let noted = self.refusals_among(tenant, numbers.iter().cloned().collect()).await?;
+        numbers.retain(|number| !noted.contains(number));
+        self.core()?.view(|replica, _| {
+            numbers.retain(|number| !replica.0.has_opted_out(tenant, number));
+        });
+        self.propose_in_parts(&numbers, |numbers| CampaignCommand::NoteRefusals {
+            tenant,
+            numbers,
+            holds: true,
+        })
+        .await
+    }
+
     /// All numbers of the tenant's leads that have one of these.
     pub(super) async fn numbers_of_leads(
         &self,
@@ -94,12 +183,7 @@ impl Api {
         numbers: Vec<CallerNumber>,
     ) -> Result<BTreeSet<CallerNumber>, Status> {
         let found = self.refusals_among(tenant, numbers).await?;
-        self.propose_in_parts(&found, |numbers| CampaignCommand::OptOut {
-            tenant,
-            contact: None,
-            numbers,
-        })
-        .await?;
+        self.opt_out(tenant, &found).await?;
         self.forget_refusals(tenant, &found).await?;
         Ok(found)
     }
@@ -205,30 +289,8 @@ impl Intake<'_> {
         if self.run == Run::Plan {
             return Ok(());
         }
-        self.api
-            .propose_in_parts(&known, |numbers| CampaignCommand::OptOut {
-                tenant,
-                contact: None,
-                numbers,
-            })
-            .await?;
-        let noted = self.api.refusals_among(tenant, unknown.iter().cloned().collect()).await?;
-        unknown.retain(|number| !noted.contains(number));
-        let look = |view: View<'_>| {
-            Ok(unknown
-                .iter()
-                .filter(|number| !view.machine.has_opted_out(tenant, number))
-                .cloned()
-                .collect())
-        };
-        let (_, new) = self.api.look(self.tenant_name, 0, look).await?;
-        self.api
-            .propose_in_parts(&new, |numbers| CampaignCommand::NoteRefusals {
-                tenant,
-                numbers,
-                holds: true,
-            })
-            .await
+        self.api.opt_out(tenant, &known).await?;
+        self.api.note_new_refusals(tenant, unknown).await
     }
 
     /// Another campaign's references may come from another system.

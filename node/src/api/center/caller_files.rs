@@ -3,7 +3,7 @@
 use tandem_cluster::limits::REGISTER_PART_NUMBERS_MAX;
 use tandem_numbers::{Plan, Reader};
 use tandem_proto::api::v1::{self as api, load_register_request::Step};
-use tandem_routing::command::{Command, ListSpec};
+use tandem_routing::command::ListSpec;
 use tonic::Status;
 
 use super::callers::{certain_plan, lists};
@@ -100,7 +100,7 @@ impl Api {
         let tenant = self.tenant(&tenant).await?;
         for (at, change) in changes.into_iter().enumerate() {
             let key = key_of_step(&idempotency_key, &at.to_string());
-            let changed = Api::change(self, Command::ChangeList { tenant, change }, key).await;
+            let changed = self.change_list(tenant, change, key).await;
             changed.map_err(|failure| files::broken_off(failure, at))?;
         }
         Ok(reply)

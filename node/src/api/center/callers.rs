@@ -10,7 +10,7 @@ use tandem_cluster::audit::Thing;
 use tandem_numbers::{NumberError, Plan, Reader, Scope};
 use tandem_proto::api::v1 as api;
 use tandem_routing::{
-    command::{Command, ListSpec, Rejection},
+    command::{ListSpec, Rejection},
     entity::{ListedCaller, Matches},
     limits::{LIST_CHANGES_MAX, LISTED_CALLERS_MAX},
     name::{CallerNumber, Name},
@@ -19,7 +19,7 @@ use tandem_routing::{
 use tonic::{Request, Response, Status};
 
 use crate::{
-    api::{Api, dialling::concerns::empty_list, files::Run, name},
+    api::{Api, campaigns::only_opts_out, dialling::concerns::empty_list, files::Run, name},
     callers::entry,
     errors::rejections::refused,
     rpc::callers_server::Callers,
@@ -33,6 +33,8 @@ use crate::{
 const LIMIT: usize = 1_000;
 /// Callers in one answer at most.
 const LIMIT_MAX: usize = 10_000;
+/// More than any file has, because an opt-out that the lists do not take is noted on the disk.
+const ROOM_FOR_OPT_OUTS: u64 = 1_000_000_000;
 
 #[tonic::async_trait]
 impl Callers for Api {
@@ -92,8 +94,7 @@ impl Callers for Api {
             }
         };
         let tenant = self.tenant(&asked.tenant).await?;
-        let command = Command::ChangeList { tenant, change: read.change };
-        Api::change(self, command, asked.idempotency_key).await?;
+        self.change_list(tenant, read.change, asked.idempotency_key).await?;
         self.forget_refusals(tenant, &read.noted).await?;
         Ok(Response::new(api::ChangeCallersReply { as_shown: read.as_shown }))
     }
@@ -255,14 +256,10 @@ impl Api {
             remove.extend(stored.into_iter().filter(|caller| !add.contains_key(caller)));
         }
         let new = add.keys().filter(|caller| !listed.contains(*caller)).count() as u64;
-        Ok(Ok(Change {
-            change: ListSpec { list, add, remove },
-            as_shown,
-            new,
-            room,
-            absent,
-            noted,
-        }))
+        let change = ListSpec { list, add, remove };
+        let can_note = self.core()?.view(|replica, _| replica.0.has_campaign_guards());
+        let room = if can_note && only_opts_out(&change) { ROOM_FOR_OPT_OUTS } else { room };
+        Ok(Ok(Change { change, as_shown, new, room, absent, noted }))
     }
 }
 

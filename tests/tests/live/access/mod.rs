@@ -4,6 +4,7 @@ mod alerts;
 mod apart;
 mod audit;
 mod matrix;
+mod opt_outs;
 mod outside;
 mod people;
 mod programs;
