@@ -134,6 +134,10 @@ fn refusals_are_found_under_many_titles() {
         "Désinscrit",
         "Abgemeldet",
         "Отписан",
+        "Robinsonliste",
+        "Bloctel",
+        "Lista Robinson",
+        "Bel-me-niet",
     ] {
         assert_eq!((is_called(title, "no"), is_called(title, "yes")), (true, false), "{title}");
     }
@@ -146,6 +150,22 @@ fn refusals_are_found_under_many_titles() {
     }
     assert!(is_called("Email opt-out", "yes") && is_called("SMS consent", "no"));
     assert!(is_called("Opted out of WhatsApp", "true") && is_called("Opt-out (Email)", "yes"));
+}
+
+// Goal: a title that may be one of refusals stops the import with a question, and an ordinary one does not.
+#[test]
+fn doubtful_titles_are_asked_about() {
+    let read = |title: &str| numbers(&format!("Phone,{title}\n2025550143,1\n"), &[]);
+    let doubtful = "No calls|no_contact|Marketing permission|Suppressed|IsBlocked|Excluded|Bloctel checked|Bloctel (vérifié)|\
+                    Date Bloctel|TPS status|Opposition|Registro delle opposizioni|Anrufsperre|Werbewiderspruch|Keine Anrufe|Стоп-лист";
+    for title in doubtful.split('|') {
+        assert_eq!(read(title).unwrap_err().question().unwrap().column, title);
+    }
+    let ordinary = "No. of calls|No of calls|No. calls|Contact no|Casino calls|Calls|Last contact|Block|Position|Exclusive offer|\
+                    Price excluding VAT|Phoenix|Purpose|Email suppressed|SMS permission";
+    for title in ordinary.split('|') {
+        assert_eq!(read(title).as_deref(), Ok("2025550143"), "{title}");
+    }
 }
 
 // Goal: a refusal that the titles do not lead to stops the import, until its column is named.

@@ -56,7 +56,8 @@ pub(super) const ROLES: [(Role, &str, &str); 12] = [
     (
         Role::DoNotCall,
         "do-not-call",
-        "donotcall dnc donotphone donotcontact optout optedout nichtanrufen werbesperre незвонить unsubscribed unsubscribe tps ctps",
+        "donotcall dnc donotphone donotcontact optout optedout nichtanrufen werbesperre незвонить unsubscribed unsubscribe tps ctps \
+         dncl dncr bloctel robinson robinsonliste robinsonlist listarobinson belmeniet belmenietregister",
     ),
     (Role::Attribute, "attribute", ""),
     (Role::Ignored, "ignore", ""),
@@ -69,9 +70,26 @@ const OTHER_CHANNELS: &str =
 const OPT_OUTS: &str = "optout optedout unsubscribe désinscri désabonn abgemeldet отписа";
 const FORBIDDING: &str = "donotcall dontcall donotphone donotcontact dontcontact donotmarket dontmarket werbesperre blacklist \
                           blocklist nepasappeler nepascontacter nollamar nonchiamare nichtanrufen незвонить";
-const PERMITTING: &str =
-    "callable contactable oktocall oktophone cancall maycall subscribed acceptsmarketing";
+const PERMITTING: &str = "callable contactable oktocall oktophone oktocontact cancall maycall cancontact maycontact subscribed \
+                          acceptsmarketing allowmarketing marketingallowed allowcontact contactallowed permission permitted \
+                          erlaubnis zustimmung einverständnis autorisation autorización permiso consenso toestemming samtycke \
+                          samtykke zgoda разрешение";
 const NOT_ALLOWED: &str = "donotallow nichtzulassen nepasautoriser nopermitir неразрешать";
+
+// What may be a refusal, but also a count, a check that was made, or a matter of an account.
+/// Anywhere in a title, because German joins its words.
+const DOUBTFUL_PARTS: &str = "suppress robinson bloctel sperr widerspr widerruf verbot verweiger unerwünscht opposition \
+                              opposizion oposición oposicion belmeniet";
+/// From the beginning of a word on.
+const DOUBTFUL_BEGINNINGS: &str = "nocall nophon notelephon notelemarket nocontact nomarketing nosolicit nocoldcall nomorecall \
+    notcall notcontact nottobecall nottobecontact nevercall nevercontact donotsolicit donotdisturb donotdial donotring \
+    blocked blockcall callblock barred banned denylist stoplist stopcall stopcontact stopmarketing exclude exclusion restrict \
+    objected objection refus withdrawn revoked telephonepreference keinanruf keineanruf keinkontakt keinewerbung \
+    keintelefon nichtkontakt blockiert schwarzeliste listenoire listerouge pasdappel bloqu listanegra nomolest nãolig \
+    nãoperturb naoperturb bloccat listanera noncontatt nietbellen geblokkeerd spärr niedzwoni \
+    черныйспис чёрныйспис стоплист отказ запрет заблокир небеспоко";
+/// As whole words.
+const DOUBTFUL_WORDS: &str = "tps ctps dncl dncr ndnc dnd ncpr nix rpo";
 
 impl Role {
     pub(super) fn word(self) -> &'static str {
@@ -146,14 +164,14 @@ fn role_within(title: &str) -> Result<Option<Role>, FileError> {
         Ok(Some(Role::DoNotCall))
     } else if is_consent && has("expir until ends enddate gültig") {
         Ok(Some(Role::ConsentEnds))
-    } else if is_date && (is_opt_out || forbids_calls(title)) {
+    } else if is_date && (is_opt_out || forbids_calls(title) || may_forbid_calls(title)) {
         // It may as well be the day on which somebody has checked.
         ask("says who has refused", &[Role::DoNotCall])
     } else if is_date {
         Ok(None)
     } else if forbids_calls(title) || is_opt_out && (has(CALLS) || is_made_of(OF_OPT_OUTS)) {
         Ok(Some(Role::DoNotCall))
-    } else if is_opt_out {
+    } else if is_opt_out || may_forbid_calls(title) {
         ask("says who has refused calls", &[Role::DoNotCall])
     } else if !is_consent && !may_permit {
         Ok(None)
@@ -191,6 +209,31 @@ fn forbids_calls(title: &str) -> bool {
     has_any(&letters, FORBIDDING)
         || has_any(&letters, CALLS) && has_any(&letters, NOT_ALLOWED)
         || title.to_lowercase().split(|sign: char| !sign.is_alphabetic()).any(|word| word == "dnc")
+}
+
+fn may_forbid_calls(title: &str) -> bool {
+    let words = words_of(title);
+    let begins_at = |at: usize| {
+        let rest = words[at..].concat();
+        DOUBTFUL_BEGINNINGS.split_whitespace().any(|beginning| rest.starts_with(beginning))
+    };
+    has_any(&letters_of(title), DOUBTFUL_PARTS)
+        || (0..words.len()).any(begins_at)
+        || DOUBTFUL_WORDS.split_whitespace().any(|known| words.iter().any(|word| word == known))
+}
+
+/// In lower case. A capital begins a word too, as in "IsBlocked", and "No." is a number.
+fn words_of(title: &str) -> Vec<String> {
+    let mut spaced = String::new();
+    for sign in title.chars() {
+        if sign.is_uppercase() && spaced.ends_with(char::is_lowercase) {
+            spaced.push(' ');
+        }
+        spaced.push(sign);
+    }
+    let lower = spaced.to_lowercase().replace("no.", "number ");
+    let words = lower.split(|sign: char| !sign.is_alphabetic());
+    words.filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
 /// True for a title of refusals or consents, also if it is not clear which.
