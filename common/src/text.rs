@@ -41,6 +41,8 @@ pub enum NoText {
     Malformed { line: usize, encoding: &'static str },
     #[error("it is no text; save it as UTF-8, and a spreadsheet as CSV, .xlsx or .ods")]
     Binary,
+    #[error("it is UTF-8, and {encoding} would garble it; leave the encoding out, or name utf-8")]
+    Misnamed { encoding: &'static str },
 }
 
 impl From<NoText> for io::Error {
@@ -56,6 +58,38 @@ pub struct Decoder {
     /// The last piece has ended with a CR, whose LF may begin the next one.
     is_after_cr: bool,
     allows_zeros: bool,
+    /// `None` unless an encoding of one byte for each letter is named, and the bytes so far are UTF-8 too.
+    as_utf8: Option<Utf8SoFar>,
+}
+
+/// Any bytes are a text in an encoding such as windows-1252, so its decoder never notices that it was named wrongly.
+#[derive(Default)]
+struct Utf8SoFar {
+    is_beyond_ascii: bool,
+    /// The beginning of a letter that goes on in the next piece.
+    unfinished: Vec<u8>,
+}
+
+impl Utf8SoFar {
+    /// `None` if these bytes are no UTF-8.
+    fn followed_by(self, piece: &[u8]) -> Option<Self> {
+        let joined;
+        let bytes = if self.unfinished.is_empty() {
+            piece
+        } else {
+            joined = [self.unfinished.as_slice(), piece].concat();
+            joined.as_slice()
+        };
+        let whole = match std::str::from_utf8(bytes) {
+            Ok(text) => text.len(),
+            Err(error) if error.error_len().is_none() => error.valid_up_to(),
+            Err(_) => return None,
+        };
+        Some(Self {
+            is_beyond_ascii: self.is_beyond_ascii || !piece.is_ascii(),
+            unfinished: bytes[whole..].to_vec(),
+        })
+    }
 }
 
 impl std::fmt::Debug for Decoder {
@@ -73,6 +107,7 @@ impl Decoder {
             lines_before: 0,
             is_after_cr: false,
             allows_zeros: false,
+            as_utf8: encoding.is_single_byte().then(Utf8SoFar::default),
         }
     }
 
@@ -106,7 +141,17 @@ impl Decoder {
             let encoding = self.decoder.encoding().name();
             return Err(NoText::Malformed { line: self.lines_before + 1, encoding });
         }
+        self.as_utf8 = self.as_utf8.take().and_then(|so_far| so_far.followed_by(bytes));
+        if is_last && self.is_misnamed() {
+            return Err(NoText::Misnamed { encoding: self.decoder.encoding().name() });
+        }
         Ok(text)
+    }
+
+    fn is_misnamed(&self) -> bool {
+        let is_utf8 = |all: &Utf8SoFar| all.is_beyond_ascii && all.unfinished.is_empty();
+        // A byte order mark may have overruled the name.
+        self.decoder.encoding().is_single_byte() && self.as_utf8.as_ref().is_some_and(is_utf8)
     }
 }
 
@@ -146,6 +191,26 @@ mod tests {
                 let mut decoder = Decoder::new(encoding);
                 let first = decoder.decode(&saved[..at], false).expect("a text");
                 assert_eq!(first + &decoder.decode(&saved[at..], true).expect("a text"), PLAIN);
+            }
+        }
+    }
+
+    // Goal: UTF-8 is refused under the name of a one-byte encoding wherever a piece ends, and nothing else is.
+    #[test]
+    fn a_wrong_name_is_refused() {
+        let western = encoding_named("windows-1252").expect("a known encoding");
+        let misnamed = Err(NoText::Misnamed { encoding: "windows-1252" });
+        for (saved, expected) in [
+            ("Désinscrit\noui".as_bytes(), misnamed),
+            (b"Phone\n1".as_slice(), Ok("Phone\n1")),
+            (b"Ren\xe9".as_slice(), Ok("René")),
+            (b"\xc3\xa9 \xe9 ".as_slice(), Ok("Ã© é ")),
+        ] {
+            for at in 0..=saved.len() {
+                let mut decoder = Decoder::new(western);
+                let first = decoder.decode(&saved[..at], false).expect("a text");
+                let text = decoder.decode(&saved[at..], true).map(|rest| first + &rest);
+                assert_eq!(text, expected.map(str::to_owned));
             }
         }
     }

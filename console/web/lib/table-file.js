@@ -29,7 +29,12 @@ function kindOf(bytes) {
   const beginsWith = (/** @type {number[]} */ mark) => mark.every((byte, at) => bytes[at] === byte);
   if (beginsWith([0x50, 0x4b, 3, 4])) return "workbook";
   if (beginsWith([0xff, 0xfe]) || beginsWith([0xfe, 0xff])) return "text";
-  return new TextDecoder().decode(bytes).includes("\ufffd") ? "other-encoding" : "text";
+  try {
+    new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    return "text";
+  } catch {
+    return "other-encoding";
+  }
 }
 
 /**

@@ -10,7 +10,7 @@ use std::{
 use tandem_common::text::{self, Decoder, Encoding, NoText, UTF_8};
 
 use crate::{
-    file_error::{Needs, Question},
+    file_error::{FileError, Needs, Question},
     workbook,
 };
 
@@ -113,6 +113,7 @@ pub(crate) fn with_advice(error: NoText) -> io::Error {
         NoText::Malformed { line, .. } => io::Error::other(Question::new(Needs::Encoding, error.to_string()).line(line).or(
             "name its encoding, as --encoding windows-1252 for Excel in Western Europe and the Americas, windows-1250 in Central Europe, or windows-1251 for Cyrillic letters",
         )),
+        NoText::Misnamed { .. } => io::Error::other(FileError::from(Question::new(Needs::Encoding, error.to_string()))),
         NoText::Binary => error.into(),
     }
 }
