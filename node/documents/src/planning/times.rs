@@ -112,6 +112,24 @@ impl Spelt {
         Some(spelt)
     }
 
+    /// The end of a shift may count on beyond midnight, as 30:00 for 06:00 of the next day.
+    pub(super) fn read_end(cell: &str) -> Option<Self> {
+        Self::read(cell).or_else(|| {
+            let (hours, rest) = cell.split_once(':')?;
+            let hour = hours.trim().parse::<u8>().ok()?.checked_sub(24)?;
+            let spelt = Self::read(&format!("{hour}:{rest}")).filter(|spelt| !spelt.has_date())?;
+            Some(Self { seconds: Some(spelt.seconds? + DAY_S), ..spelt })
+        })
+    }
+
+    /// The same as [`Self::on`] for an end, whose date already counts the midnight that it has passed.
+    pub(super) fn ending_on(self, day: Self) -> Self {
+        let on_the_clock = |seconds: i64| {
+            if day.has_date() && seconds > DAY_S { seconds - DAY_S } else { seconds }
+        };
+        Self { seconds: self.seconds.map(on_the_clock), ..self.on(day) }
+    }
+
     fn without_colon(text: &str) -> Option<Self> {
         let at = |at: DateTime, offset_s| Self {
             date: Some(SpeltDate::Sure(at.date())),

@@ -165,8 +165,8 @@ fn without_midnight(text: &str) -> &str {
 }
 
 fn moment_text(moment: &ExcelDateTime) -> String {
-    // A time of day lies on the day before the calendar's first, and 24:00 is the beginning of that.
-    if moment.is_duration() || moment.as_f64() <= 1.0 {
+    // A time of day lies on the day before the calendar's first. A sum such as 22:00 plus 8 hours reaches into that.
+    if moment.is_duration() || moment.as_f64() < 2.0 {
         return clock_text(moment.as_f64() * DAY_S);
     }
     let (year, month, day, hour, minute, second, _) = moment.to_ymd_hms_milli();

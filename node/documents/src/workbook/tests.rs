@@ -70,6 +70,16 @@ fn read(bytes: &[u8], sheet: &str) -> Result<String, String> {
 
 const TEXT: &str = r#"<row r="1"><c r="A1" t="inlineStr"><is><t>Doe, Ann</t></is></c></row>"#;
 
+// Goal: a time that a sum has carried beyond midnight is no date in 1900, and both kinds of workbook spell it alike.
+#[test]
+fn a_time_beyond_midnight_stays_a_time() {
+    let row = r#"<row r="1"><c r="A1" s="2"><v>1.25</v></c></row>"#;
+    assert_eq!(read(&xlsx(row, ""), "").as_deref(), Ok("30:00:00;\n"));
+    let row =
+        r#"<table:table-row><table:table-cell office:time-value="PT30H00M00S"/></table:table-row>"#;
+    assert_eq!(read(&ods(row), "").as_deref(), Ok("30:00:00;\n"));
+}
+
 // Goal: both kinds of workbook give the CSV of their sheet, whose lines have the numbers of its rows.
 #[test]
 fn sheets_become_their_csv() {

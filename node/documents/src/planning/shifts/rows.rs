@@ -106,7 +106,7 @@ impl Clock<'_> {
     fn entry(&self, meaning: Meaning) -> Result<(Activity, Span), FileError> {
         let Row { line, last_day, end: (end_text, end), .. } = *self.row;
         let has_own_end = end.on(last_day).has_date();
-        let end = (end_text, end.on(last_day).on(self.start().1));
+        let end = (end_text, end.ending_on(last_day).on(self.start().1));
         let mut span = self.moment(self.start(), 0)?..self.moment(end, 0)?;
         let has_times = self.has_times(meaning, &span)?;
         let is_night = has_times && span.end < span.start && !has_own_end;

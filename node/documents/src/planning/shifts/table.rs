@@ -107,15 +107,18 @@ fn read_list(
 }
 
 fn times_in(line: &Line, columns: [Option<usize>; 4]) -> Result<[Written<'_>; 4], String> {
-    let read = |column| match cell(line, column) {
+    let read = |column, spell: fn(&str) -> Option<Spelt>| match cell(line, column) {
         // Rosters write "off" in place of the times.
         text if text == "-" || is_one_of(TIME_OFF, &plain(text)) => Ok((text, Spelt::default())),
-        text => {
-            Spelt::read(text).map(|spelt| (text, spelt)).ok_or_else(|| no_time(line.number, text))
-        }
+        text => spell(text).map(|spelt| (text, spelt)).ok_or_else(|| no_time(line.number, text)),
     };
-    let [date, end_date, start, end] = columns.map(read);
-    Ok([date?, end_date?, start?, end?])
+    let [date, end_date, start, end] = columns;
+    Ok([
+        read(date, Spelt::read)?,
+        read(end_date, Spelt::read)?,
+        read(start, Spelt::read)?,
+        read(end, Spelt::read_end)?,
+    ])
 }
 
 /// Leave or a cancellation in a column with an unknown title would be taken for work.

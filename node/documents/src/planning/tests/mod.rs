@@ -233,6 +233,12 @@ fn shifts_in_tables() {
             "amy away 01-10 23:00+1440, bob away 01-11 09:00+60",
         ),
         ("agent,date,start,end|amy,2027-01-11,16:00,24:00", "amy 01-11 15:00+480"),
+        ("agent,date,start,end|amy,2027-01-11,22:00:00,30:00:00", "amy 01-11 21:00+480"),
+        ("agent,date,start,end|bob,2027-03-27,22:00:00,30:00:00", "bob 03-27 21:00+420"),
+        (
+            "agent,date,start,end date,end|amy,2027-01-11,22:00,2027-01-12,30:00",
+            "amy 01-11 21:00+480",
+        ),
     ] {
         assert_eq!(shifts_of(file), expected, "{file}");
     }
