@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
-use tandem_node::rpc::campaigns_client::CampaignsClient;
+use tandem_node::{
+    leads::list::{Columns, HEAD},
+    rpc::campaigns_client::CampaignsClient,
+};
 use tandem_proto::api::v1 as api;
 
 use crate::{
@@ -17,8 +20,6 @@ use crate::{
 const CHANGE_WITHIN: Duration = Duration::from_secs(600);
 /// A table is laid out in memory, and nobody reads a longer one.
 const TABLE_ROWS_MAX: usize = 1_000;
-const HEAD: [&str; 8] =
-    ["lead", "reference", "name", "numbers", "state", "calls", "result", "last_attempt"];
 
 #[derive(Debug, Args)]
 struct Choice {
@@ -89,31 +90,54 @@ fn cells(row: &api::CampaignLead) -> [String; 8] {
     ]
 }
 
+/// Prints the leads page by page. They are read twice, because the first line names the attributes of all of them.
+async fn print_csv(session: &Session, mut request: api::ListLeadsRequest) -> Result<(), CliError> {
+    let mut columns = Columns::default();
+    loop {
+        let page = session.look(&request, CampaignsClient::list_leads).await?;
+        for lead in page.leads.iter().filter_map(|row| row.lead.as_ref()) {
+            columns.widen(lead);
+        }
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            break;
+        }
+    }
+    // Excel reads UTF-8 only behind this mark.
+    output::write_csv("\u{feff}", std::iter::once(columns.titles()))?;
+    loop {
+        let page = session.look(&request, CampaignsClient::list_leads).await?;
+        let whole =
+            |row: &api::CampaignLead| Some([Vec::from(cells(row)), columns.cells(row)?].concat());
+        let Some(rows) = page.leads.iter().map(whole).collect::<Option<Vec<_>>>() else {
+            return Err(CliError::Local(
+                "a lead has got a new attribute meanwhile, so the list is not whole; repeat the command".to_owned(),
+            ));
+        };
+        output::write_csv("", rows.into_iter())?;
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            return Ok(());
+        }
+    }
+}
+
 impl List {
     pub(super) async fn run(self, session: &Session, form: Form) -> Result<(), CliError> {
-        let (is_csv, is_table) =
-            (form == Form::Table && self.csv, form == Form::Table && !self.csv);
         let mut request = api::ListLeadsRequest {
             campaign: self.choice.campaign.clone(),
             choice: Some(self.choice.asked()),
             tenant: session.tenant(),
             ..api::ListLeadsRequest::default()
         };
+        if form == Form::Table && self.csv {
+            return print_csv(session, request).await;
+        }
         let mut all = api::ListLeadsReply::default();
         loop {
             let page = session.look(&request, CampaignsClient::list_leads).await?;
-            if is_csv {
-                let is_first = request.page_token.is_empty();
-                let rows = is_first
-                    .then(|| HEAD.map(str::to_owned))
-                    .into_iter()
-                    .chain(page.leads.iter().map(cells));
-                // Excel reads UTF-8 only behind this mark, and a later page may have any name.
-                output::write_csv(if is_first { "\u{feff}" } else { "" }, rows.map(Vec::from))?;
-            } else {
-                all.leads.extend(page.leads);
-            }
-            if is_table && all.leads.len() > TABLE_ROWS_MAX {
+            all.leads.extend(page.leads);
+            if form == Form::Table && all.leads.len() > TABLE_ROWS_MAX {
                 all.leads.truncate(TABLE_ROWS_MAX);
                 output::say(&format!("these are the first {TABLE_ROWS_MAX}; --csv prints all"));
                 break;
@@ -123,9 +147,7 @@ impl List {
             }
             request.page_token = page.next_page_token;
         }
-        output::print(form, &all, |all| {
-            if is_csv { String::new() } else { output::table(HEAD, all.leads.iter().map(cells)) }
-        })
+        output::print(form, &all, |all| output::table(HEAD, all.leads.iter().map(cells)))
     }
 }
 

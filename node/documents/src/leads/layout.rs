@@ -4,7 +4,7 @@ use tandem_cluster::limits::{LEAD_ATTRIBUTES_MAX, LEAD_NUMBERS_MAX};
 use tandem_proto::api::v1 as api;
 
 use super::{
-    SAMPLE_ROWS, digits_in, missed,
+    SAMPLE_ROWS, digits_in, list, missed,
     titles::{ROLES, Role, is_of_other_channel, names_numbers, role_of},
     unguarded,
 };
@@ -111,12 +111,15 @@ impl Layout {
                 && has_numbers(rows, column) != Some(false);
             let role = match choices.iter().find(|choice| choice.means(column, title)) {
                 Some(choice) => choice.role,
+                None if title.starts_with(list::ATTRIBUTE) => Role::Attribute,
+                None if list::is_of_the_campaign(&head, title) => Role::Ignored,
                 None => role_of(title, rows, column)?.unwrap_or(if is_number {
                     Role::Number
                 } else {
                     Role::Attribute
                 }),
             };
+            let title = title.strip_prefix(list::ATTRIBUTE).unwrap_or(title);
             Ok((
                 role,
                 if title.is_empty() { format!("column {}", column + 1) } else { title.to_owned() },
@@ -144,7 +147,7 @@ impl Layout {
         let of_calls =
             layout.attributes().map(|(at, _)| at).filter(|at| !is_of_other_channel(title(*at)));
         let (statuses, mut others): (Vec<usize>, Vec<usize>) = of_calls.partition(is_status);
-        others.retain(|at| !is_named(*at));
+        others.retain(|at| !is_named(*at) && !title(*at).starts_with(list::ATTRIBUTE));
         (layout.statuses, layout.unwatched) = (statuses, others);
         let is_answered =
             choices.iter().any(|choice| matches!(choice.role, Role::DoNotCall | Role::Consent));

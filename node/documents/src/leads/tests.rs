@@ -379,3 +379,54 @@ fn a_wrong_order_of_dates_stops() {
     assert_eq!(error.question().unwrap().value, "25/12/2030");
     assert!(LeadFile::check(&file[..], given(DateOrder::DayFirst)).is_ok());
 }
+
+// Goal: an import of a campaign's list gives the same leads, and none to call who has refused or has no consent.
+#[test]
+fn a_list_gives_its_leads_back() {
+    let attribute =
+        |title: &str, value: &str| api::LeadAttribute { title: title.into(), value: value.into() };
+    let person = |number: &str| api::Lead { numbers: vec![number.into()], ..api::Lead::default() };
+    let ann = api::Lead {
+        numbers: vec!["+441632960001".into(), "+441632960004".into()],
+        name: "-Ann".into(),
+        reference: "7".into(),
+        time_zone: "Asia/Tokyo".into(),
+        consent_source: "web form".into(),
+        consent_ends_utc_ms: 1_893_456_000_000,
+        attributes: vec![
+            attribute("Name", "=1+1"),
+            attribute("Blocked", "1"),
+            attribute("Name", "A"),
+        ],
+        ..api::Lead::default()
+    };
+    let cy = api::Lead { has_opted_out: true, ..person("+441632960003") };
+    let row = |lead, state: &str, result: &str| api::CampaignLead {
+        lead: Some(lead),
+        state: state.into(),
+        result: result.into(),
+        ..api::CampaignLead::default()
+    };
+    let rows = [
+        row(ann.clone(), "fresh", "no-consent"),
+        row(person("+441632960002"), "closed", "no-consent"),
+        row(cy.clone(), "done", "opted-out"),
+    ];
+    let mut columns = list::Columns::default();
+    assert_eq!(columns.cells(&rows[0]), None);
+    columns.widen(&ann);
+    columns.widen(&ann);
+    let mut file = columns.titles().join(",") + "\n";
+    for row in &rows {
+        let lead = row.lead.as_ref().unwrap();
+        let numbers = lead.numbers.join("; ");
+        let first: [&str; 8] =
+            ["1", &lead.reference, &lead.name, &numbers, &row.state, "0", &row.result, ""];
+        let cells = first.map(str::to_owned).into_iter().chain(columns.cells(row).unwrap());
+        file += &cells.map(lines::guarded).collect::<Vec<_>>().join(",");
+        file.push('\n');
+    }
+    let bob =
+        api::Lead { consent_ends_utc_ms: 1, refusal: "none".into(), ..person("+441632960002") };
+    assert_eq!(read_with(file.as_bytes(), &[]).unwrap().0, [ann, bob, cy]);
+}

@@ -183,10 +183,11 @@ fn closing(found: &Found) -> Option<LeadChange> {
     })
 }
 
-fn shown(found: &Found) -> api::CampaignLead {
+fn shown(found: &Found, opted_out: &BTreeSet<CallerNumber>) -> api::CampaignLead {
+    let has_opted_out = found.lead.numbers.iter().any(|number| opted_out.contains(number));
     api::CampaignLead {
         id: found.id.0 + 1,
-        lead: Some(desk::shown(&found.lead)),
+        lead: Some(api::Lead { has_opted_out, ..desk::shown(&found.lead) }),
         state: state_of(found).to_owned(),
         calls: found.records.iter().filter(|record| record.try_number > 0).count() as u32,
         result: found.last_result().map_or("", AttemptResult::word).to_owned(),
@@ -259,13 +260,15 @@ impl Api {
         };
         let (_, Named { leads, mut next }) =
             self.read_leads(&asked.tenant, &campaign, read).await?;
+        let numbers = leads.iter().flat_map(|found| found.lead.numbers.clone()).collect();
+        let opted_out = self.opted_out_among(&asked.tenant, tenant, numbers).await?;
         let (mut page, mut bytes) = (Vec::new(), 0);
         for found in leads.iter().filter(|found| choice.fits(found)) {
             if page.len() == size || bytes > PAGE_BYTES_MAX / 2 {
                 next = Some(found.id);
                 break;
             }
-            let lead = shown(found);
+            let lead = shown(found, &opted_out);
             bytes += lead.encoded_len();
             page.push(lead);
         }

@@ -59,7 +59,8 @@ pub(super) fn shown(lead: &Lead) -> api::Lead {
         reference: lead.reference.clone(),
         time_zone: lead.zone.clone().unwrap_or_default(),
         consent_source: lead.consent_source.clone(),
-        consent_ends_utc_ms: lead.consent_ends.map_or(0, |ends| ends.0),
+        // In the API, 0 is a consent without an end.
+        consent_ends_utc_ms: lead.consent_ends.map_or(0, |ends| ends.0.max(1)),
         attributes: lead.attributes.iter().map(attribute).collect(),
         ..api::Lead::default()
     }

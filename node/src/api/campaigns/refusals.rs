@@ -176,6 +176,23 @@ impl Api {
         Ok(self.read_history(read).await?.0)
     }
 
+    /// Those of these numbers that are in the list `opted-out`, or whose refusal is noted on the disk.
+    pub(super) async fn opted_out_among(
+        &self,
+        tenant_name: &str,
+        tenant: TenantId,
+        numbers: Vec<CallerNumber>,
+    ) -> Result<BTreeSet<CallerNumber>, Status> {
+        let mut found = self.refusals_among(tenant, numbers.clone()).await?;
+        let look = |view: View<'_>| {
+            let listed = numbers.iter().filter(|number| view.machine.has_opted_out(tenant, number));
+            Ok(Vec::from_iter(listed.cloned()))
+        };
+        let (_, listed) = self.look(tenant_name, 0, look).await?;
+        found.extend(listed);
+        Ok(found)
+    }
+
     /// Opts out those of these numbers whose refusal is noted on the disk, and returns them.
     pub(in crate::api) async fn move_refusals_to_list(
         &self,
