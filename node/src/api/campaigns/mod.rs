@@ -5,6 +5,7 @@ mod changes;
 mod choice;
 mod desk;
 mod fields;
+mod handover;
 mod leads;
 mod progress;
 mod refusals;

@@ -14,7 +14,11 @@ use tandem_cluster::campaigns::{
 use tandem_raft_store::StoreError;
 use tandem_routing::{name::CallerNumber, time::UtcMillis};
 
-use super::{changes::Work, fields::Numbered};
+use super::{
+    changes::Work,
+    fields::Numbered,
+    handover::{self, Claim},
+};
 use crate::{
     cluster::storage::{GROUP, leads::OnDisk},
     leads::LeftOut,
@@ -108,6 +112,22 @@ impl Earlier {
         candidates.find(|id| matching.is_same_person(row, &self.leads[id]))
     }
 
+    /// The numbers that rows take from their leads, each with the place of that row.
+    fn freed(&self, rows: &[Numbered], matching: Matching) -> BTreeMap<&CallerNumber, usize> {
+        let mut freed = BTreeMap::new();
+        for (at, row) in rows.iter().enumerate() {
+            if !row.shares_reference
+                && !row.lead.numbers.is_empty()
+                && let Some(id) = self.same(row, matching)
+            {
+                let own = self.leads[&id].numbers.iter();
+                let gone = own.filter(|number| !row.lead.numbers.contains(number));
+                freed.extend(gone.map(|number| (number, at)));
+            }
+        }
+        freed
+    }
+
     /// The numbers of all leads that a row may be about.
     pub(super) fn numbers_of(
         &self,
@@ -176,16 +196,37 @@ impl<'a> Sorting<'a> {
 
     pub(super) fn sort(&self, rows: &[Numbered]) -> Result<Vec<Fate>, StoreError> {
         let earlier = Earlier::read(self.disk, self.snapshot.campaign.id, rows)?;
-        let mut seen =
-            Seen { earlier: &earlier, numbers: BTreeSet::new(), changed: BTreeSet::new() };
+        let freed = if self.snapshot.can_change {
+            earlier.freed(rows, self.matching)
+        } else {
+            BTreeMap::new()
+        };
+        let mut seen = Seen {
+            earlier: &earlier,
+            freed: &freed,
+            numbers: BTreeSet::new(),
+            changed: BTreeSet::new(),
+            needs: BTreeMap::new(),
+        };
         let meanings: Vec<Meaning> =
-            rows.iter().map(|row| self.meaning_of(row, &mut seen)).collect();
-        let needed = meanings.iter().filter_map(|meaning| match meaning {
-            Meaning::Closes(id, ..) | Meaning::Corrects(id, _) => {
-                Some((*id, earlier.leads[id].clone()))
+            rows.iter().enumerate().map(|(at, row)| self.meaning_of(at, row, &mut seen)).collect();
+        // The leads that lose a number and that no row closes, each with the place of its row.
+        let mut losing: BTreeMap<LeadId, usize> = freed
+            .values()
+            .filter_map(|at| Some((earlier.same(&rows[*at], self.matching)?, *at)))
+            .collect();
+        let mut needed = BTreeSet::from_iter(losing.keys().copied());
+        for meaning in &meanings {
+            match meaning {
+                Meaning::Closes(id, ..) => {
+                    losing.remove(id);
+                    needed.insert(*id);
+                }
+                Meaning::Corrects(id, _) => _ = needed.insert(*id),
+                Meaning::Known(_) => {}
             }
-            Meaning::Known(_) => None,
-        });
+        }
+        let needed = needed.into_iter().map(|id| (id, earlier.leads[&id].clone()));
         let found = self.snapshot.find(self.disk, needed.collect())?;
         let found: BTreeMap<LeadId, Found> =
             found.into_iter().map(|found| (found.id, found)).collect();
@@ -194,10 +235,15 @@ impl<'a> Sorting<'a> {
             Meaning::Closes(id, why, text, ends) => closing(&found[&id], why, text, ends),
             Meaning::Corrects(id, to) => correction(&found[&id], *to),
         };
-        Ok(meanings.into_iter().map(fate).collect())
+        let mut fates: Vec<Fate> = meanings.into_iter().map(fate).collect();
+        hand_numbers_over(&mut fates, seen.needs);
+        for (id, at) in losing {
+            close_unless_corrected(&found[&id], &mut fates[at]);
+        }
+        Ok(fates)
     }
 
-    fn meaning_of<'r>(&self, row: &'r Numbered, seen: &mut Seen<'r>) -> Meaning {
+    fn meaning_of<'r>(&self, at: usize, row: &'r Numbered, seen: &mut Seen<'r>) -> Meaning {
         let earlier = seen.earlier;
         let same = earlier.same(row, self.matching);
         let holder = earlier.holders(row).next();
@@ -225,33 +271,40 @@ impl<'a> Sorting<'a> {
             (Some((why, text)), _) => return Meaning::Known(Fate::left_out(*why, text)),
         }
         let same = if self.snapshot.can_change && !row.shares_reference { same } else { None };
-        let is_taken = |number: &CallerNumber| {
-            earlier.by_number.get(number).is_some_and(|id| Some(*id) != same)
-                || seen.numbers.contains(number)
-                || self.planned.contains(number)
-        };
+        let freed = seen.freed;
+        let kept = row.lead.numbers.iter().filter(|number| !freed.contains_key(number));
+        let other_holder = kept
+            .filter_map(|number| earlier.by_number.get(number).copied())
+            .find(|id| Some(*id) != same);
         if let Some(id) = same
-            && let Some(other) = earlier.holders(row).find(|holder| *holder != id)
+            && let Some(other) = other_holder
         {
             let (own, other) = (id.0 + 1, other.0 + 1);
-            let text = format!(
-                "cannot correct lead {own}, because lead {other} has its new number; give that lead another one first"
-            );
+            let text =
+                format!("cannot correct lead {own}, because lead {other} has its new number");
             return Meaning::Known(Fate::left_out(LeftOut::Double, &text));
         }
         if same.is_none()
             && self.snapshot.can_change
-            && let Some(id) = holder
+            && let Some(id) = other_holder
             && let Some(to) = with_earlier_end(&earlier.leads[&id], &row.lead)
             && seen.changed.insert(id)
         {
             return Meaning::Corrects(id, Box::new(to));
         }
-        if row.lead.numbers.iter().any(is_taken) || same.is_some_and(|id| !seen.changed.insert(id))
+        let is_taken =
+            |number: &CallerNumber| seen.numbers.contains(number) || self.planned.contains(number);
+        if other_holder.is_some()
+            || row.lead.numbers.iter().any(is_taken)
+            || same.is_some_and(|id| !seen.changed.insert(id))
         {
             return Meaning::Known(Fate::double());
         }
         seen.numbers.extend(&row.lead.numbers);
+        if !freed.is_empty() {
+            let needs = row.lead.numbers.iter().filter_map(|number| freed.get(number).copied());
+            seen.needs.insert(at, needs.collect());
+        }
         match same {
             Some(id) => news_about(id, &row.lead, earlier),
             None => Meaning::Known(addition(row, earlier)),
@@ -262,9 +315,52 @@ impl<'a> Sorting<'a> {
 /// What the rows so far have claimed.
 struct Seen<'a> {
     earlier: &'a Earlier,
+    /// See [`Earlier::freed`].
+    freed: &'a BTreeMap<&'a CallerNumber, usize>,
     numbers: BTreeSet<&'a CallerNumber>,
     /// One command may change a lead only once.
     changed: BTreeSet<LeadId>,
+    /// By the place of each row that has claimed its numbers, those of the rows that must free one of them.
+    needs: BTreeMap<usize, Vec<usize>>,
+}
+
+/// Leaves out the rows whose number cannot be freed.
+fn hand_numbers_over(fates: &mut [Fate], mut needs: BTreeMap<usize, Vec<usize>>) {
+    needs.retain(|at, _| matches!(fates[*at].outcome, Outcome::Added | Outcome::Corrected));
+    let places = Vec::from_iter(needs.keys().copied());
+    let claims = needs.into_iter().map(|(at, needs)| {
+        let work = std::mem::take(&mut fates[at].work);
+        (at, Claim { work, needs })
+    });
+    let mut met = handover::settle(claims.collect());
+    for at in places {
+        match met.remove(&at) {
+            Some(work) => fates[at].work = work,
+            None => fates[at] = Fate::double(),
+        }
+    }
+}
+
+/// Nobody is called at a number that a newer row has taken from them, even if that row is left out.
+fn close_unless_corrected(found: &Found, fate: &mut Fate) {
+    if let Outcome::LeftOut(why) = fate.outcome
+        && let Some(close) = found.close(AttemptResult::WrongNumber)
+    {
+        let text = format!(
+            "{}; lead {} is closed until an import corrects its numbers",
+            fate.text,
+            found.id.0 + 1
+        );
+        *fate = Fate { outcome: Outcome::Closes(why), text, work: Work::of([close]) };
+    }
+}
+
+/// True for a lead that [`close_unless_corrected`] has closed, unless its last call has reached the person after all.
+fn waits_for_numbers(found: &Found) -> bool {
+    use AttemptResult::{Late, Played, Talked, WrongNumber};
+    let was_reached = found.standing.turn().is_none()
+        && found.records.iter().any(|record| matches!(record.result, Talked | Late | Played));
+    found.is_closed && found.last_result() == Some(WrongNumber) && !was_reached
 }
 
 fn addition(row: &Numbered, earlier: &Earlier) -> Fate {
@@ -381,7 +477,10 @@ fn correction(found: &Found, to: Lead) -> Fate {
     let (mut changes, mut text) = if to.numbers == found.lead.numbers {
         let change = Change::Describe(to);
         (vec![LeadChange { id: found.id, lead: found.lead.clone(), change }], String::new())
-    } else if let Some(changes) = found.renumber(to) {
+    } else if let Some(mut changes) = found.renumber(to) {
+        if waits_for_numbers(found) {
+            changes.extend(found.reopen());
+        }
         (changes, format!("gives lead {lead} other numbers"))
     } else {
         let text = format!(
@@ -449,6 +548,25 @@ mod tests {
         assert!(!finds(refusal("1041", "Bob Roe"), "0001041"));
         assert!(!finds(refusal("104", "Ann Doe"), "0001040"));
         assert!(!finds(lead("1041", "Ann Doe", "+441632960002"), "0001041"));
+    }
+
+    // Goal: a number is free for another row only if the row of its own lead no longer has it.
+    #[test]
+    fn a_row_frees_the_numbers_that_it_drops() {
+        let [one, two] = ["+441632960001", "+441632960002"];
+        let earlier = Earlier {
+            leads: [(LeadId(0), lead("1", "Ann Doe", one))].into(),
+            by_number: [(CallerNumber::new(one), LeadId(0))].into(),
+            by_reference: [("1".to_owned(), LeadId(0))].into(),
+        };
+        let freed_by = |ann: Lead| {
+            let rows = [lead("2", "Bob Roe", one), ann]
+                .map(|lead| Numbered { lead, ..Numbered::default() });
+            earlier.freed(&rows, Matching::Confirmed).get(&CallerNumber::new(one)).copied()
+        };
+        assert_eq!(freed_by(lead("1", "Ann Doe", two)), Some(1));
+        assert_eq!(freed_by(lead("1", "Ann Doe", one)), None);
+        assert_eq!(freed_by(lead("1", "Cy Poe", two)), None);
     }
 
     // Goal: a consent that is given anew has its own end, and a number alone can only shorten one.
