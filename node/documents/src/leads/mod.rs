@@ -217,6 +217,8 @@ pub struct Batch {
 pub struct LeadFile<R> {
     rows: Rows<R>,
     unread: Vec<Line>,
+    /// That of the consents' ends in the whole piece of the file from which `unread` is left.
+    spelling: Option<Spelling>,
     layout: Layout,
     hints: Hints,
     named: Named,
@@ -240,6 +242,7 @@ impl<R: Read> LeadFile<R> {
         Ok(Self {
             rows,
             unread,
+            spelling: None,
             layout,
             hints,
             named,
@@ -280,17 +283,18 @@ impl<R: Read> LeadFile<R> {
                 return Ok(None);
             };
             self.unread = rows;
+            self.spelling = None;
         }
         if self.rows.is_unfinished
             && let Some(last) = self.unread.last()
         {
             missed::check_unfinished(&self.layout, last)?;
         }
-        let ends = self.unread.iter().map(|line| self.layout.cell(line, Role::ConsentEnds));
-        let spelling = Spelling::of_column(
-            ends.filter_map(|text| Some((text, Spelt::read(text)?))),
-            self.hints.dates,
-        )?;
+        let spelling = match self.spelling {
+            Some(spelling) => spelling,
+            None => self.spelling_of_unread()?,
+        };
+        self.spelling = Some(spelling);
         let later = self.unread.split_off(self.unread.len().min(self.layout.rows_per_request()));
         let mut batch = Batch::default();
         for line in std::mem::replace(&mut self.unread, later) {
@@ -307,6 +311,12 @@ impl<R: Read> LeadFile<R> {
             }
         }
         Ok(Some(batch))
+    }
+
+    fn spelling_of_unread(&self) -> Result<Spelling, FileError> {
+        let ends = self.unread.iter().map(|line| self.layout.cell(line, Role::ConsentEnds));
+        let spelt = ends.filter_map(|text| Some((text, Spelt::read(text)?)));
+        Spelling::of_column(spelt, self.hints.dates)
     }
 
     fn lead(&mut self, line: &Line, spelling: Spelling) -> Result<api::Lead, (LeftOut, String)> {

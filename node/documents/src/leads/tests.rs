@@ -380,6 +380,18 @@ fn a_wrong_order_of_dates_stops() {
     assert!(LeadFile::check(&file[..], given(DateOrder::DayFirst)).is_ok());
 }
 
+// Goal: the order of dates that an early row shows holds also for the rows of a later request.
+#[test]
+fn the_order_of_dates_outlasts_a_request() {
+    let february = utc_ms("2030-02-01T00:00Z".parse().unwrap());
+    for (shown, doubtful) in [("25/12/2030", "01/02/2030"), ("12.25.2030", "02.01.2030")] {
+        let rows = format!("2025550144,{doubtful}\n").repeat(3_000);
+        let file = format!("Phone,Consent ends\n2025550143,{shown}\n{rows}");
+        let (leads, _) = read_with(file.as_bytes(), &[]).unwrap();
+        assert_eq!(leads[3_000].consent_ends_utc_ms, february, "{doubtful}");
+    }
+}
+
 // Goal: an import of a campaign's list gives the same leads, and none to call who has refused or has no consent.
 #[test]
 fn a_list_gives_its_leads_back() {
