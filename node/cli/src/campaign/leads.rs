@@ -154,8 +154,8 @@ impl Import {
             return doubt;
         }
         doubt?;
-        let mut file =
-            LeadFile::open(text.as_bytes(), hints).map_err(|why| unreadable(why.to_string(), 0))?;
+        let mut file = LeadFile::open(text.as_bytes(), hints, &reading)
+            .map_err(|why| unreadable(why.to_string(), 0))?;
         let mut report = Report::default();
         while let Some(mut batch) = file
             .next_batch(&mut report)

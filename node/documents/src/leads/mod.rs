@@ -35,7 +35,7 @@ use crate::{
         DateOrder,
         columns::cell,
         quoted,
-        times::{Moment, Spelling, Spelt},
+        times::{Clues, Moment, Spelling, Spelt},
         utc_ms,
     },
 };
@@ -190,6 +190,8 @@ pub struct Reading {
     pub doubt: Option<FileError>,
     /// The hashes of the references that several rows have.
     shared: HashSet<u64>,
+    /// That of the consents' ends.
+    spelling: Option<Spelling>,
 }
 
 fn hash_of(reference: &str) -> u64 {
@@ -217,8 +219,9 @@ pub struct Batch {
 pub struct LeadFile<R> {
     rows: Rows<R>,
     unread: Vec<Line>,
-    /// That of the consents' ends in the whole piece of the file from which `unread` is left.
+    /// That of the consents' ends. It is `None` while the file is checked, which only gathers `clues`.
     spelling: Option<Spelling>,
+    clues: Clues,
     layout: Layout,
     hints: Hints,
     named: Named,
@@ -228,11 +231,16 @@ pub struct LeadFile<R> {
 }
 
 impl<R: Read> LeadFile<R> {
-    /// Finds out what the columns are.
+    /// Begins the import of a file, for which [`Self::check`] has given `reading`.
     ///
     /// # Errors
     /// Why no lead can be read from the file.
-    pub fn open(source: R, hints: Hints) -> Result<Self, FileError> {
+    pub fn open(source: R, hints: Hints, reading: &Reading) -> Result<Self, FileError> {
+        Self::begin(source, hints, reading.spelling)
+    }
+
+    /// Finds out what the columns are.
+    fn begin(source: R, hints: Hints, spelling: Option<Spelling>) -> Result<Self, FileError> {
         let (mut rows, mut unread) = (Rows::new(source), Vec::new());
         while unread.is_empty() {
             unread = rows.next_rows()?.ok_or("it is empty")?;
@@ -242,7 +250,8 @@ impl<R: Read> LeadFile<R> {
         Ok(Self {
             rows,
             unread,
-            spelling: None,
+            spelling,
+            clues: Clues::default(),
             layout,
             hints,
             named,
@@ -256,7 +265,7 @@ impl<R: Read> LeadFile<R> {
     /// # Errors
     /// Why the file, or a part of it, cannot be read.
     pub fn check(source: R, hints: Hints) -> Result<Reading, FileError> {
-        let mut file = Self::open(source, hints)?;
+        let mut file = Self::begin(source, hints, None)?;
         let (mut seen, mut shared) = (HashSet::new(), HashSet::new());
         while let Some(batch) = file.next_batch(&mut Report::default())? {
             let named = batch.leads.iter().filter(|lead| !lead.reference.is_empty());
@@ -264,8 +273,10 @@ impl<R: Read> LeadFile<R> {
                 named.map(|lead| hash_of(&lead.reference)).filter(|hash| !seen.insert(*hash)),
             );
         }
+        file.clues.check_one_order()?;
         Ok(Reading {
             shared,
+            spelling: Some(file.clues.spelling(file.hints.dates)?),
             notes: file.layout.notes(),
             columns: file.layout.file_columns(),
             values: file.tally.values(),
@@ -283,18 +294,12 @@ impl<R: Read> LeadFile<R> {
                 return Ok(None);
             };
             self.unread = rows;
-            self.spelling = None;
         }
         if self.rows.is_unfinished
             && let Some(last) = self.unread.last()
         {
             missed::check_unfinished(&self.layout, last)?;
         }
-        let spelling = match self.spelling {
-            Some(spelling) => spelling,
-            None => self.spelling_of_unread()?,
-        };
-        self.spelling = Some(spelling);
         let later = self.unread.split_off(self.unread.len().min(self.layout.rows_per_request()));
         let mut batch = Batch::default();
         for line in std::mem::replace(&mut self.unread, later) {
@@ -302,7 +307,10 @@ impl<R: Read> LeadFile<R> {
                 continue;
             }
             missed::check_row(&self.layout, &line)?;
-            match self.lead(&line, spelling) {
+            if self.spelling.is_none() {
+                self.note_clues(&line);
+            }
+            match self.lead(&line) {
                 Ok(lead) => {
                     batch.lines.push(line.number as u64);
                     batch.leads.push(lead);
@@ -313,13 +321,14 @@ impl<R: Read> LeadFile<R> {
         Ok(Some(batch))
     }
 
-    fn spelling_of_unread(&self) -> Result<Spelling, FileError> {
-        let ends = self.unread.iter().map(|line| self.layout.cell(line, Role::ConsentEnds));
-        let spelt = ends.filter_map(|text| Some((text, Spelt::read(text)?)));
-        Spelling::of_column(spelt, self.hints.dates)
+    fn note_clues(&mut self, line: &Line) {
+        let text = self.layout.cell(line, Role::ConsentEnds);
+        if let Some(spelt) = Spelt::read(text) {
+            self.clues.note(text, spelt);
+        }
     }
 
-    fn lead(&mut self, line: &Line, spelling: Spelling) -> Result<api::Lead, (LeftOut, String)> {
+    fn lead(&mut self, line: &Line) -> Result<api::Lead, (LeftOut, String)> {
         let layout = &self.layout;
         let unreadable = |text| (LeftOut::Unreadable, text);
         // Its consent or its zone would be read from the wrong column.
@@ -392,15 +401,16 @@ impl<R: Read> LeadFile<R> {
             time_zone: time_zone.to_owned(),
             consent_source: joined(&[Role::Consent]),
             consent_ends_utc_ms: self
-                .consent_end(layout.cell(line, Role::ConsentEnds), time_zone, spelling)
+                .consent_end(layout.cell(line, Role::ConsentEnds), time_zone)
                 .map_err(unreadable)?,
             attributes: layout.attributes().filter_map(attribute).collect(),
             ..person
         })
     }
 
-    /// 0 for an empty cell.
-    fn consent_end(&self, text: &str, zone: &str, spelling: Spelling) -> Result<u64, String> {
+    /// 0 for an empty cell, and while the file is checked.
+    fn consent_end(&self, text: &str, zone: &str) -> Result<u64, String> {
+        let Some(spelling) = self.spelling else { return Ok(0) };
         // Databases write their last day for a consent without an end.
         if text.is_empty()
             || text.split(|sign: char| !sign.is_ascii_digit()).any(|year| year == "9999")

@@ -7,8 +7,9 @@ fn hints(columns: &[&str], values: &[&str]) -> Hints {
 
 fn read_with(bytes: &[u8], columns: &[&str]) -> Result<(Vec<api::Lead>, Vec<String>), FileError> {
     let hints = hints(columns, &[]);
+    let reading = LeadFile::check(bytes, hints.clone())?;
     let (mut file, mut report, mut leads) =
-        (LeadFile::open(bytes, hints)?, Report::default(), Vec::new());
+        (LeadFile::open(bytes, hints, &reading)?, Report::default(), Vec::new());
     while let Some(batch) = file.next_batch(&mut report)? {
         leads.extend(batch.leads);
     }
@@ -390,6 +391,24 @@ fn the_order_of_dates_outlasts_a_request() {
         let (leads, _) = read_with(file.as_bytes(), &[]).unwrap();
         assert_eq!(leads[3_000].consent_ends_utc_ms, february, "{doubtful}");
     }
+}
+
+// Goal: a file of several pieces has one order of dates, wherever it shows it, and is refused if it shows both.
+#[test]
+fn a_large_file_has_one_order_of_dates() {
+    let february = utc_ms("2030-02-01T00:00Z".parse().unwrap());
+    let rows = format!("2025550144,02.01.2030,{}\n", "x".repeat(300)).repeat(2_000);
+    let read = |first: &str, last: &str| {
+        let file =
+            format!("Phone,Consent ends,Note\n2025550143,{first},\n{rows}2025550145,{last},\n");
+        read_with(file.as_bytes(), &[])
+    };
+    for (first, last) in [("12.25.2030", ""), ("", "12.25.2030")] {
+        let (leads, _) = read(first, last).unwrap();
+        assert!(leads[1..=2_000].iter().all(|lead| lead.consent_ends_utc_ms == february));
+    }
+    let said = read("25.12.2030", "12.25.2030").unwrap_err().to_string();
+    assert!(said.contains("different orders"), "{said}");
 }
 
 // Goal: an import of a campaign's list gives the same leads, and none to call who has refused or has no consent.

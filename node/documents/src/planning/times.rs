@@ -285,31 +285,57 @@ fn spelt_date(text: &str) -> Option<SpeltDate> {
     }
 }
 
-impl Spelling {
-    /// Each cell comes with its text.
-    pub(crate) fn of_column<'a>(
-        cells: impl Iterator<Item = (&'a str, Spelt)>,
-        given: Option<DateOrder>,
-    ) -> Result<Self, FileError> {
-        let mut has_steps = true;
-        let (mut shown, mut usual, mut doubtful) = (None, None, None);
-        for (text, spelt) in cells {
-            has_steps &= spelt.offset_s.is_none() || spelt.may_be_step;
-            match spelt.date {
-                Some(SpeltDate::Either { first: 13.., second: ..=12, .. }) => {
-                    shown = shown.or(Some((DateOrder::DayFirst, text)))
-                }
-                Some(SpeltDate::Either { first: ..=12, second: 13.., .. }) => {
-                    shown = shown.or(Some((DateOrder::MonthFirst, text)))
-                }
-                Some(SpeltDate::Either { first: 13.., .. }) => {}
-                Some(SpeltDate::Either { first, second, usual: own, .. }) if first != second => {
-                    usual = own;
-                    doubtful = Some(text);
-                }
-                _ => {}
+/// What the cells of a column have shown of its [`Spelling`] so far.
+#[derive(Debug, Default)]
+pub(crate) struct Clues {
+    has_offsets: bool,
+    /// The first cell that fits only one order.
+    shown: Option<(DateOrder, String)>,
+    /// The first cell that fits only the other order.
+    contrary: Option<String>,
+    /// The last cell that fits both orders.
+    doubtful: Option<String>,
+    /// The order that the signs of that cell suggest.
+    usual: Option<DateOrder>,
+}
+
+impl Clues {
+    pub(crate) fn note(&mut self, text: &str, spelt: Spelt) {
+        self.has_offsets |= spelt.offset_s.is_some() && !spelt.may_be_step;
+        let Some(SpeltDate::Either { first, second, usual, .. }) = spelt.date else { return };
+        match (first, second) {
+            (13.., ..=12) => self.note_order(DateOrder::DayFirst, text),
+            (..=12, 13..) => self.note_order(DateOrder::MonthFirst, text),
+            (..=12, ..=12) if first != second => {
+                self.usual = usual;
+                self.doubtful = Some(text.to_owned());
             }
+            _ => {}
         }
+    }
+
+    fn note_order(&mut self, order: DateOrder, text: &str) {
+        let (shown, _) = self.shown.get_or_insert_with(|| (order, text.to_owned()));
+        if *shown != order && self.contrary.is_none() {
+            self.contrary = Some(text.to_owned());
+        }
+    }
+
+    /// Refuses a column that has both orders, if one of its cells could be read in the wrong one.
+    pub(crate) fn check_one_order(&self) -> Result<(), FileError> {
+        let (Some((_, shown)), Some(contrary), Some(_)) =
+            (&self.shown, &self.contrary, &self.doubtful)
+        else {
+            return Ok(());
+        };
+        let cause =
+            "have their day and their month in different orders; write all dates in one order";
+        Err(format!("{} and {} {cause}", quoted(shown), quoted(contrary)).into())
+    }
+
+    pub(crate) fn spelling(&self, given: Option<DateOrder>) -> Result<Spelling, FileError> {
+        let shown = self.shown.as_ref().map(|(order, text)| (*order, text.as_str()));
+        let doubtful = self.doubtful.as_deref();
         // A saved reading may be of an export with the other order.
         if let (Some(given), Some((shown, text)), Some(_)) = (given, shown, doubtful)
             && given != shown
@@ -323,7 +349,7 @@ impl Spelling {
                 .choices(["day-first", "month-first"]);
             return Err(question.advise("mend that cell, or change --dates"));
         }
-        match (given.or(shown.map(|(order, _)| order)).or(usual), doubtful) {
+        match (given.or(shown.map(|(order, _)| order)).or(self.usual), doubtful) {
             (None, Some(text)) => {
                 let cause = format!("{} may have its day or its month first", quoted(text));
                 let question = Question::new(Needs::Dates, cause)
@@ -331,8 +357,25 @@ impl Spelling {
                     .choices(["day-first", "month-first"]);
                 Err(question.advise("say which with --dates day-first or --dates month-first"))
             }
-            (order, _) => Ok(Self { order: order.unwrap_or(DateOrder::DayFirst), has_steps }),
+            (order, _) => Ok(Spelling {
+                order: order.unwrap_or(DateOrder::DayFirst),
+                has_steps: !self.has_offsets,
+            }),
         }
+    }
+}
+
+impl Spelling {
+    /// Each cell comes with its text.
+    pub(crate) fn of_column<'a>(
+        cells: impl Iterator<Item = (&'a str, Spelt)>,
+        given: Option<DateOrder>,
+    ) -> Result<Self, FileError> {
+        let mut clues = Clues::default();
+        for (text, spelt) in cells {
+            clues.note(text, spelt);
+        }
+        clues.spelling(given)
     }
 
     /// `None` without a date, or if the calendar has no such date. A date alone means its midnight.

@@ -104,7 +104,7 @@ impl Api {
             {
                 return Err(doubt);
             }
-            Ok((LeadFile::open(Cursor::new(text), hints)?, reading))
+            Ok((LeadFile::open(Cursor::new(text), hints, &reading)?, reading))
         };
         let (mut file, reading) = aside(open).await?.map_err(|why| unreadable(why, 0))?;
         let mut report = Report::default();
