@@ -174,7 +174,9 @@ impl Import {
                     output::say(&format!("the import has broken off after {} leads; repeat it, and those are left out as doubles", report.added()));
                 }
             })?;
-            report.add(reply, &batch.lines);
+            if !batch.is_ahead {
+                report.add(reply, &batch.lines);
+            }
         }
         let reply = report.into_reply(reading);
         output::print(form, &reply, |reply| summary(reply, ["have opted out", "are", "added"]))?;

@@ -13,6 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
     hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
     io::Read,
+    sync::Arc,
 };
 
 use jiff::tz::TimeZone;
@@ -192,6 +193,31 @@ pub struct Reading {
     shared: HashSet<u64>,
     /// That of the consents' ends.
     spelling: Option<Spelling>,
+    marked: Arc<Marked>,
+    /// Some row opts a person out.
+    has_refusals: bool,
+}
+
+/// The people whom the rows of a file mark as not to be called.
+#[derive(Debug, Default)]
+struct Marked {
+    /// The [`last_digits`] of their numbers.
+    numbers: BTreeSet<u32>,
+    /// See [`hash_of_person`].
+    people: HashSet<u64>,
+}
+
+impl Marked {
+    fn add(&mut self, lead: &api::Lead) {
+        self.numbers.extend(lead.numbers.iter().filter_map(|number| last_digits(number)));
+        self.people.extend(hash_of_person(lead));
+    }
+}
+
+/// A reference and a name together tell a person, whatever their numbers are.
+fn hash_of_person(lead: &api::Lead) -> Option<u64> {
+    let has_both = !lead.reference.is_empty() && !lead.name.is_empty();
+    has_both.then(|| hash_of(&format!("{}\n{}", lead.reference, lead.name.to_lowercase())))
 }
 
 fn hash_of(reference: &str) -> u64 {
@@ -212,6 +238,8 @@ impl Reading {
 pub struct Batch {
     pub lines: Vec<u64>,
     pub leads: Vec<api::Lead>,
+    /// These are refusals that go ahead of all leads. They come again in their places, so only that later reply counts.
+    pub is_ahead: bool,
 }
 
 /// A file of leads that is being read.
@@ -226,8 +254,10 @@ pub struct LeadFile<R> {
     hints: Hints,
     named: Named,
     tally: Tally,
-    /// The [`last_digits`] of the numbers that earlier rows have marked as not to be called.
-    marked: BTreeSet<u32>,
+    /// Those of the whole file. It is empty while the file is checked.
+    marked: Arc<Marked>,
+    /// A second reader of the file, until it has given all refusals.
+    ahead: Option<Box<Self>>,
 }
 
 impl<R: Read> LeadFile<R> {
@@ -235,8 +265,17 @@ impl<R: Read> LeadFile<R> {
     ///
     /// # Errors
     /// Why no lead can be read from the file.
-    pub fn open(source: R, hints: Hints, reading: &Reading) -> Result<Self, FileError> {
-        Self::begin(source, hints, reading.spelling)
+    pub fn open(source: R, hints: Hints, reading: &Reading) -> Result<Self, FileError>
+    where
+        R: Clone,
+    {
+        let ahead = if reading.has_refusals {
+            Some(Box::new(Self::begin(source.clone(), hints.clone(), reading.spelling)?))
+        } else {
+            None
+        };
+        let file = Self::begin(source, hints, reading.spelling)?;
+        Ok(Self { marked: Arc::clone(&reading.marked), ahead, ..file })
     }
 
     /// Finds out what the columns are.
@@ -256,7 +295,8 @@ impl<R: Read> LeadFile<R> {
             hints,
             named,
             tally: Tally::default(),
-            marked: BTreeSet::new(),
+            marked: Arc::default(),
+            ahead: None,
         })
     }
 
@@ -267,7 +307,15 @@ impl<R: Read> LeadFile<R> {
     pub fn check(source: R, hints: Hints) -> Result<Reading, FileError> {
         let mut file = Self::begin(source, hints, None)?;
         let (mut seen, mut shared) = (HashSet::new(), HashSet::new());
+        let mut marked = Marked::default();
+        let mut has_refusals = false;
         while let Some(batch) = file.next_batch(&mut Report::default())? {
+            for lead in &batch.leads {
+                has_refusals |= lead.has_opted_out;
+                if lead.has_opted_out || !lead.unclear_mark.is_empty() {
+                    marked.add(lead);
+                }
+            }
             let named = batch.leads.iter().filter(|lead| !lead.reference.is_empty());
             shared.extend(
                 named.map(|lead| hash_of(&lead.reference)).filter(|hash| !seen.insert(*hash)),
@@ -276,6 +324,8 @@ impl<R: Read> LeadFile<R> {
         file.clues.check_one_order()?;
         Ok(Reading {
             shared,
+            marked: Arc::new(marked),
+            has_refusals,
             spelling: Some(file.clues.spelling(file.hints.dates)?),
             notes: file.layout.notes(),
             columns: file.layout.file_columns(),
@@ -286,9 +336,18 @@ impl<R: Read> LeadFile<R> {
 
     /// The next leads, as many as one request takes; `None` at the end. Lines that give no lead are reported.
     ///
+    /// All refusals come first, so that nobody is called while the import runs, or after it has broken off. They come again in
+    /// their places, because only a node knows all spellings of a number, and may find that a row above was about that person.
+    ///
     /// # Errors
     /// Why the rest of the file cannot be read.
     pub fn next_batch(&mut self, report: &mut Report) -> Result<Option<Batch>, FileError> {
+        if let Some(ahead) = &mut self.ahead
+            && let Some(refusals) = ahead.next_refusals()?
+        {
+            return Ok(Some(refusals));
+        }
+        self.ahead = None;
         if self.unread.is_empty() {
             let Some(rows) = self.rows.next_rows()? else {
                 return Ok(None);
@@ -321,6 +380,19 @@ impl<R: Read> LeadFile<R> {
         Ok(Some(batch))
     }
 
+    /// The refusals of the next batch that has any.
+    fn next_refusals(&mut self) -> Result<Option<Batch>, FileError> {
+        while let Some(batch) = self.next_batch(&mut Report::default())? {
+            let rows = batch.lines.into_iter().zip(batch.leads);
+            let (lines, leads): (Vec<_>, Vec<_>) =
+                rows.filter(|(_, lead)| lead.has_opted_out).unzip();
+            if !leads.is_empty() {
+                return Ok(Some(Batch { lines, leads, is_ahead: true }));
+            }
+        }
+        Ok(None)
+    }
+
     fn note_clues(&mut self, line: &Line) {
         let text = self.layout.cell(line, Role::ConsentEnds);
         if let Some(spelt) = Spelt::read(text) {
@@ -338,7 +410,6 @@ impl<R: Read> LeadFile<R> {
         let code = layout.cell(line, Role::CountryCode);
         let numbers = layout.cells(line, Role::Number).flat_map(numbers_in);
         let numbers: Vec<String> = numbers.map(|number| with_country_code(code, number)).collect();
-        let ends = || numbers.iter().filter_map(|number| last_digits(number));
         let mark = heaviest(
             &mut self.tally,
             layout.titled(line, Role::DoNotCall),
@@ -360,23 +431,31 @@ impl<R: Read> LeadFile<R> {
             ..api::Lead::default()
         };
         if let Some((Meaning::Refusal, _)) = mark.max(status) {
-            self.marked.extend(ends());
             return Ok(api::Lead { numbers, has_opted_out: true, ..person });
         }
         if let Some((Meaning::Refusal, text)) = consent {
-            self.marked.extend(ends());
             let refusal = text.to_owned();
             return Ok(api::Lead { numbers, has_opted_out: true, refusal, ..person });
         }
         // An opt-out lasts and reaches all campaigns, so it is never guessed.
         if let Some((Meaning::Unreadable, unclear)) = mark {
-            self.marked.extend(ends());
             return Ok(api::Lead { numbers, unclear_mark: unclear.to_owned(), ..person });
         }
-        if ends().any(|end| self.marked.contains(&end)) {
+        if numbers
+            .iter()
+            .filter_map(|number| last_digits(number))
+            .any(|end| self.marked.numbers.contains(&end))
+        {
             return Err((
                 LeftOut::OptedOut,
                 "has the number of a lead who is marked as not to be called".to_owned(),
+            ));
+        }
+        if hash_of_person(&person).is_some_and(|hash| self.marked.people.contains(&hash)) {
+            return Err((
+                LeftOut::OptedOut,
+                "has the reference and the name of a lead who is marked as not to be called"
+                    .to_owned(),
             ));
         }
         match consent {

@@ -11,7 +11,9 @@ fn read_with(bytes: &[u8], columns: &[&str]) -> Result<(Vec<api::Lead>, Vec<Stri
     let (mut file, mut report, mut leads) =
         (LeadFile::open(bytes, hints, &reading)?, Report::default(), Vec::new());
     while let Some(batch) = file.next_batch(&mut report)? {
-        leads.extend(batch.leads);
+        if !batch.is_ahead {
+            leads.extend(batch.leads);
+        }
     }
     let remarks = report.into_reply(Reading::default()).remarks.into_iter();
     Ok((leads, remarks.map(|remark| format!("{} {}", remark.line, remark.reason)).collect()))
@@ -409,6 +411,33 @@ fn a_large_file_has_one_order_of_dates() {
     }
     let said = read("25.12.2030", "12.25.2030").unwrap_err().to_string();
     assert!(said.contains("different orders"), "{said}");
+}
+
+// Goal: a late refusal goes ahead of all leads, no row above adds its person, and each line is counted once.
+#[test]
+fn refusals_go_first() {
+    let others = ",,2025550199,\n".repeat(900);
+    let batches = |last: &str| {
+        let text = format!("ID,Name,Phone,DNC\n,,2025550143,\n7,Ann,2025550144,\n{others}{last}");
+        let reading = LeadFile::check(text.as_bytes(), hints(&[], &[])).unwrap();
+        let mut file = LeadFile::open(text.as_bytes(), hints(&[], &[]), &reading).unwrap();
+        let has_second_reader = file.ahead.is_some();
+        let mut report = Report::default();
+        let batches: Vec<Batch> =
+            std::iter::from_fn(|| file.next_batch(&mut report).unwrap()).collect();
+        (batches, report.into_reply(reading), has_second_reader)
+    };
+    let (sent, reply, _) = batches(",,+1 202 555 0143,yes\n7,ANN,,yes\n");
+    assert!(sent[0].is_ahead);
+    assert_eq!(sent[0].lines, [904, 905]);
+    let counted = sent.iter().filter(|batch| !batch.is_ahead).flat_map(|batch| &batch.lines);
+    assert!(counted.copied().eq(4..=905));
+    assert!(reply.remarks.iter().map(|remark| remark.line).eq([2, 3]));
+    assert_eq!(reply.left_out["opted-out"], 2);
+
+    let (sent, _, has_second_reader) = batches("");
+    assert!(!has_second_reader);
+    assert_eq!(sent[0].lines[0], 2);
 }
 
 // Goal: an import of a campaign's list gives the same leads, and none to call who has refused or has no consent.

@@ -116,7 +116,10 @@ impl Api {
                 return Ok(report.into_reply(reading));
             };
             reading.mark_shared_references(&mut batch.leads);
-            report.add(intake.take(batch.leads).await?, &batch.lines);
+            let reply = intake.take(batch.leads).await?;
+            if !batch.is_ahead {
+                report.add(reply, &batch.lines);
+            }
         }
     }
 
