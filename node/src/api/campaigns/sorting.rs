@@ -569,6 +569,33 @@ mod tests {
         assert_eq!(freed_by(lead("1", "Cy Poe", two)), None);
     }
 
+    // Goal: two rows of one request for the same lead free no number, although their sender has not marked them.
+    #[test]
+    fn two_rows_for_one_lead_free_nothing() {
+        use tandem_numbers::{Plan, Reader};
+        use tandem_proto::api::v1 as api;
+
+        use crate::api::campaigns::fields::read_all;
+
+        let earlier = Earlier {
+            leads: [(LeadId(0), lead("1", "Ann Doe", "+441632960001"))].into(),
+            by_reference: [("1".to_owned(), LeadId(0))].into(),
+            ..Earlier::default()
+        };
+        let row = api::Lead {
+            reference: "1".to_owned(),
+            name: "Ann Doe".to_owned(),
+            numbers: vec!["+441632960002".to_owned()],
+            ..api::Lead::default()
+        };
+        let reader = Reader::of(Plan::of_region("GB").unwrap());
+        let freed_by = |count| {
+            let (rows, _) = read_all(vec![row.clone(); count], &reader, true);
+            earlier.freed(&rows, Matching::Confirmed).len()
+        };
+        assert_eq!([freed_by(1), freed_by(2)], [1, 0]);
+    }
+
     // Goal: a consent that is given anew has its own end, and a number alone can only shorten one.
     #[test]
     fn ends_of_consents() {
