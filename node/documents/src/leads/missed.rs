@@ -1,6 +1,7 @@
 //! Stops a file that has a refusal where its titles do not lead. To go on would call that person.
 
 use super::{
+    digits_in,
     layout::Layout,
     titles::{self, Role},
     values::{self, Meaning},
@@ -10,6 +11,11 @@ use crate::{
     lines::Line,
     planning::{columns::cell, quoted},
 };
+
+/// The columns that say whether a person may be called.
+const DECIDING: [Role; 3] = [Role::DoNotCall, Role::Consent, Role::ConsentEnds];
+/// As in `1.7.28`.
+const DATE_DIGITS_MIN: usize = 4;
 
 /// A title may stand above several columns, as "Do not contact by" above "Post" and "Call".
 pub(super) fn check_row_above(layout: &Layout, above: &Line) -> Result<(), FileError> {
@@ -60,7 +66,7 @@ pub(super) fn check_row(layout: &Layout, line: &Line) -> Result<(), FileError> {
 
 /// Takes the last row of a file that does not end with a line break. A download may have broken off in it.
 pub(super) fn check_unfinished(layout: &Layout, last: &Line) -> Result<(), FileError> {
-    let deciding = [Role::DoNotCall, Role::Consent, Role::ConsentEnds].into_iter();
+    let deciding = DECIDING.into_iter();
     match deciding.flat_map(|role| layout.of_role(role)).find(|(at, _)| *at >= last.cells.len()) {
         Some((_, title)) => Err(format!(
             "it ends in line {} before the column {}; export it again",
@@ -75,11 +81,25 @@ pub(super) fn check_unfinished(layout: &Layout, last: &Line) -> Result<(), FileE
 fn has_shifted_refusal(layout: &Layout, line: &Line) -> bool {
     let further = line.cells.len() - layout.width();
     // The cell that was split may stand before a column or behind it.
-    let refuses = |role, meaning_of: fn(&str) -> Meaning| {
+    let refuses = |role: Role| {
         let mut places = layout.of_role(role).flat_map(|(at, _)| [at, at + further]);
-        places.any(|at| meaning_of(&line.cells[at]) == Meaning::Refusal)
+        places.any(|at| may_stop_calls(role, &line.cells[at]))
     };
-    line.cells.iter().any(|text| values::forbids(text))
-        || refuses(Role::DoNotCall, Meaning::of_do_not_call)
-        || refuses(Role::Consent, Meaning::of_consent)
+    line.cells.iter().any(|text| values::forbids(text)) || DECIDING.into_iter().any(refuses)
+}
+
+/// True for a stray cell that would keep a person from being called, if it stood in a column of this role.
+fn may_stop_calls(role: Role, text: &str) -> bool {
+    if text.is_empty() {
+        return false;
+    }
+    let lacks_consent = matches!(Meaning::of_consent(text), Meaning::Refusal | Meaning::NoConsent);
+    match role {
+        Role::DoNotCall => {
+            Meaning::of_do_not_call(text) == Meaning::Refusal || values::is_tick(text)
+        }
+        Role::Consent => lacks_consent,
+        Role::ConsentEnds => lacks_consent || digits_in(text) >= DATE_DIGITS_MIN,
+        _ => false,
+    }
 }

@@ -369,7 +369,7 @@ impl<R: Read> LeadFile<R> {
             if self.spelling.is_none() {
                 self.note_clues(&line);
             }
-            match self.lead(&line) {
+            match self.lead(&line, report) {
                 Ok(lead) => {
                     batch.lines.push(line.number as u64);
                     batch.leads.push(lead);
@@ -400,7 +400,7 @@ impl<R: Read> LeadFile<R> {
         }
     }
 
-    fn lead(&mut self, line: &Line) -> Result<api::Lead, (LeftOut, String)> {
+    fn lead(&mut self, line: &Line, report: &mut Report) -> Result<api::Lead, (LeftOut, String)> {
         let layout = &self.layout;
         let unreadable = |text| (LeftOut::Unreadable, text);
         // Its consent or its zone would be read from the wrong column.
@@ -470,6 +470,15 @@ impl<R: Read> LeadFile<R> {
             Some(_) | None => {}
         }
         let time_zone = layout.cell(line, Role::Zone);
+        let consent_ends_utc_ms =
+            match self.consent_end(layout.cell(line, Role::ConsentEnds), time_zone) {
+                Ok(ends) => ends,
+                // The consent may have ended, so an earlier lead must not keep theirs.
+                Err(fault) => {
+                    report.remark(line.number as u64, fault);
+                    return Ok(api::Lead { numbers, consent_ends_utc_ms: 1, ..person });
+                }
+            };
         let attribute = |(column, title): (usize, &str)| {
             let value = unguarded(cell(line, Some(column)));
             (!value.is_empty())
@@ -479,9 +488,7 @@ impl<R: Read> LeadFile<R> {
             numbers,
             time_zone: time_zone.to_owned(),
             consent_source: joined(&[Role::Consent]),
-            consent_ends_utc_ms: self
-                .consent_end(layout.cell(line, Role::ConsentEnds), time_zone)
-                .map_err(unreadable)?,
+            consent_ends_utc_ms,
             attributes: layout.attributes().filter_map(attribute).collect(),
             ..person
         })
@@ -505,7 +512,10 @@ impl<R: Read> LeadFile<R> {
             None => None,
         };
         at.map(utc_ms).ok_or_else(|| {
-            format!("has {} as the end of its consent, which is no date", quoted(text))
+            format!(
+                "has {} as the end of its consent, which is no date in our time and counts as past",
+                quoted(text)
+            )
         })
     }
 }

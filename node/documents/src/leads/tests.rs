@@ -108,8 +108,15 @@ fn rows_become_leads() {
         refusal: "Withdrawn in May".into(),
         ..cy.clone()
     };
-    assert_eq!(leads, [ann, bob, cy]);
-    assert_eq!(remarks, ["5 unreadable", "6 unreadable", "7 opted-out"]);
+    let di = api::Lead {
+        numbers: vec!["2025550146".into()],
+        name: "Di Loe".into(),
+        reference: "10".into(),
+        consent_ends_utc_ms: 1,
+        ..api::Lead::default()
+    };
+    assert_eq!(leads, [ann, bob, cy, di]);
+    assert_eq!(remarks, ["5 ", "6 unreadable", "7 opted-out"]);
 }
 
 // Goal: a refusal is seen under the titles that systems give it, and one of another channel is not.
@@ -489,4 +496,26 @@ fn a_list_gives_its_leads_back() {
     let bob =
         api::Lead { consent_ends_utc_ms: 1, refusal: "none".into(), ..person("+441632960002") };
     assert_eq!(read_with(file.as_bytes(), &[]).unwrap().0, [ann, bob, cy]);
+}
+
+// Goal: an end of a consent that cannot be read counts as past, and one in a row with too many cells stops the import.
+#[test]
+fn an_unreadable_end_has_passed() {
+    let ended = api::Lead {
+        numbers: vec!["2025550143".into()],
+        consent_ends_utc_ms: 1,
+        ..api::Lead::default()
+    };
+    for end in ["1970-01-01", "1899-12-30", "expired", "2028-02-31"] {
+        let file = format!("Phone,Consent,Consent ends,Zone\n2025550143,yes,{end},GMT+1\n");
+        let (leads, _) = read_with(file.as_bytes(), &[]).unwrap();
+        assert_eq!(leads, std::slice::from_ref(&ended), "{end}");
+    }
+    for (title, text) in [("Consent ends", "2026-01-01"), ("Consent", "pending")] {
+        let file = format!("Phone,Name,{title}\n2025550143,Roe, Bob,{text}\n");
+        assert!(
+            numbers(&file, &[]).unwrap_err().to_string().contains("may be a refusal"),
+            "{text}"
+        );
+    }
 }

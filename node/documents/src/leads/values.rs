@@ -132,6 +132,11 @@ fn is_real_date(text: &str) -> bool {
         && Spelt::read(text).is_some()
 }
 
+/// True for a cell that has only a sign, such as "✓".
+pub(super) fn is_tick(text: &str) -> bool {
+    !is_dash(text) && !text.contains(char::is_alphanumeric)
+}
+
 fn is_dash(text: &str) -> bool {
     text.chars().all(|sign| matches!(sign, '-' | '–' | '—'))
 }

@@ -74,6 +74,7 @@ pub(super) fn read_all(
     let references = asked.iter().map(|lead| &lead.reference);
     let shared: BTreeSet<String> =
         references.filter(|reference| !seen.insert(*reference)).cloned().collect();
+    let now_utc_ms = Timestamp::now().as_millisecond().unsigned_abs();
     for (place, mut asked) in (1..).zip(asked) {
         if refuses_cards {
             for cell in drop_cards(&mut asked) {
@@ -81,18 +82,26 @@ pub(super) fn read_all(
                 report.remark(place, format!("loses {cell}, which {why}"));
             }
         }
+        let has_opted_out = asked.has_opted_out;
+        let shares_reference = asked.shares_reference || shared.contains(&asked.reference);
+        let refusal = std::mem::take(&mut asked.refusal);
+        let mark = std::mem::take(&mut asked.unclear_mark);
+        let forbidden = (!mark.is_empty()).then(|| (LeftOut::Unreadable, as_unclear_mark(&mark)));
+        let has_consent_ended = (1..=now_utc_ms).contains(&asked.consent_ends_utc_ms);
+        let closes = has_opted_out || has_consent_ended || forbidden.is_some();
+        // Such a row is never stored, so a fault in these must not keep it from an earlier lead.
+        if closes {
+            asked.time_zone.clear();
+            asked.consent_source.clear();
+            asked.attributes.clear();
+        }
         let zone = (!asked.time_zone.is_empty()).then(|| {
             zones
                 .entry(asked.time_zone.clone())
                 .or_insert_with(|| zone_named(&asked.time_zone).map(|(name, _)| name))
                 .clone()
         });
-        let has_opted_out = asked.has_opted_out;
-        let shares_reference = asked.shares_reference || shared.contains(&asked.reference);
-        let refusal = std::mem::take(&mut asked.refusal);
-        let mark = std::mem::take(&mut asked.unclear_mark);
-        let forbidden = (!mark.is_empty()).then(|| (LeftOut::Unreadable, as_unclear_mark(&mark)));
-        let refuses = has_opted_out || !refusal.is_empty() || forbidden.is_some();
+        let refuses = closes || !refusal.is_empty();
         if refuses {
             asked.numbers.iter_mut().for_each(cut_behind_number);
             if complete_numbers(&mut asked.numbers, reader) {
@@ -227,6 +236,26 @@ mod tests {
         };
         assert_eq!(numbers_of(true), [CallerNumber::new("+441632960104")]);
         assert_eq!(numbers_of(false), []);
+    }
+
+    // Goal: a consent that has ended reaches its earlier lead whatever else is wrong with the row, and no other such row is read.
+    #[test]
+    fn an_ended_consent_outlasts_other_faults() {
+        let reader = Reader::of(Plan::of_region("GB").unwrap());
+        let ends_of = |consent_ends_utc_ms| {
+            let asked = api::Lead {
+                numbers: vec!["+441632960104 x12".to_owned()],
+                time_zone: "GMT+1".to_owned(),
+                consent_ends_utc_ms,
+                attributes: vec![api::LeadAttribute::default(); 1_000],
+                ..api::Lead::default()
+            };
+            let (leads, _) = read_all(vec![asked], &reader, true);
+            Vec::from_iter(leads.into_iter().map(|numbered| numbered.lead.consent_ends))
+        };
+        assert_eq!(ends_of(1_000), [Some(UtcMillis(1_000))]);
+        assert!(ends_of(0).is_empty());
+        assert!(ends_of(u64::MAX).is_empty());
     }
 
     // Goal: what stands behind the number of somebody who refuses is cut off, and no digit of it is.
