@@ -519,3 +519,13 @@ fn an_unreadable_end_has_passed() {
         );
     }
 }
+
+// Goal: 1.0 and 0.0 are a yes and a no, and no other number is.
+#[test]
+fn a_zero_fraction_does_not_matter() {
+    assert_eq!(["1.0", "1,00", "-1.0"].map(Meaning::of_do_not_call), [Meaning::Refusal; 3]);
+    assert_eq!(["0.0", "0,00"].map(Meaning::of_do_not_call), [Meaning::MayBeCalled; 2]);
+    assert_eq!(["10", "0.1", "1.05"].map(Meaning::of_do_not_call), [Meaning::Unreadable; 3]);
+    assert_eq!(meanings(&["1.0", "0.0"], &[]), ["consent", "refusal"]);
+    assert!(is_bare_no("0.0"));
+}

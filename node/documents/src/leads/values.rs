@@ -103,9 +103,20 @@ pub(super) fn forbids(text: &str) -> bool {
 
 /// What stands in brackets counts too, as in "yes (withdrawn)".
 fn is_among(words: &str, text: &str) -> bool {
+    let text = without_zero_fraction(text);
     let own: String =
         text.chars().filter(|sign| sign.is_alphanumeric()).flat_map(char::to_lowercase).collect();
     words.split_whitespace().any(|word| word == own)
+}
+
+/// A column of 1 and 0 that has empty cells too is often exported as 1.0 and 0.0.
+fn without_zero_fraction(text: &str) -> &str {
+    match text.split_once(['.', ',']) {
+        Some((whole @ ("0" | "1" | "-1"), zeros)) if zeros.bytes().all(|digit| digit == b'0') => {
+            whole
+        }
+        _ => text,
+    }
 }
 
 /// True also for a part of a cell, as in "vip, do-not-call" and "Bob Roe - DO NOT CALL".
