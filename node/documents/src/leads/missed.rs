@@ -85,7 +85,8 @@ fn has_shifted_refusal(layout: &Layout, line: &Line) -> bool {
         let mut places = layout.of_role(role).flat_map(|(at, _)| [at, at + further]);
         places.any(|at| may_stop_calls(role, &line.cells[at]))
     };
-    line.cells.iter().any(|text| values::forbids(text)) || DECIDING.into_iter().any(refuses)
+    line.cells.iter().any(|text| Meaning::of_status(text).is_some())
+        || DECIDING.into_iter().any(refuses)
 }
 
 /// True for a stray cell that would keep a person from being called, if it stood in a column of this role.

@@ -415,8 +415,12 @@ impl<R: Read> LeadFile<R> {
             layout.titled(line, Role::DoNotCall),
             Meaning::of_do_not_call,
         );
-        let forbidding = layout.statuses(line).filter(|(_, text)| values::forbids(text));
-        let status = heaviest(&mut self.tally, forbidding, |_| Meaning::Refusal);
+        let forbidding =
+            layout.statuses(line).filter(|(_, text)| Meaning::of_status(text).is_some());
+        let status = heaviest(&mut self.tally, forbidding, |text| {
+            Meaning::of_status(text).unwrap_or(Meaning::Unreadable)
+        });
+        let mark = mark.max(status);
         let consents = layout.titled(line, Role::Consent);
         let consent =
             heaviest(&mut self.tally, consents, |text| self.named.meaning_of_consent(text));
@@ -430,7 +434,7 @@ impl<R: Read> LeadFile<R> {
             reference: joined(&[Role::Reference]),
             ..api::Lead::default()
         };
-        if let Some((Meaning::Refusal, _)) = mark.max(status) {
+        if let Some((Meaning::Refusal, _)) = mark {
             return Ok(api::Lead { numbers, has_opted_out: true, ..person });
         }
         if let Some((Meaning::Refusal, text)) = consent {
@@ -540,10 +544,13 @@ pub fn as_its_consent(text: &str) -> String {
     format!("has {} as its consent", quoted(text))
 }
 
-/// The remark on a lead whose cell in a do-not-call column says neither yes nor no.
+/// The remark on a lead whose status, or cell in a do-not-call column, says neither yes nor no.
 #[must_use]
 pub fn as_unclear_mark(text: &str) -> String {
-    format!("has {} in a do-not-call column, where only yes or no is understood", quoted(text))
+    format!(
+        "has {} in a do-not-call column or as its status, where it is neither a clear yes nor a no",
+        quoted(text)
+    )
 }
 
 /// A comma or a slash may also stand within one number, or before its extension.

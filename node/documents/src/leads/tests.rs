@@ -529,3 +529,24 @@ fn a_zero_fraction_does_not_matter() {
     assert_eq!(meanings(&["1.0", "0.0"], &[]), ["consent", "refusal"]);
     assert!(is_bare_no("0.0"));
 }
+
+// Goal: a status of a block list is a refusal, and a doubtful one leaves its lead out without opting anybody out.
+#[test]
+fn statuses_that_stop_calls() {
+    for (status, has_opted_out, unclear_mark) in [
+        ("blocklisted", true, ""),
+        ("Blacklisted", true, ""),
+        ("blocked", false, "blocked"),
+        ("SUPPRESSED", false, "SUPPRESSED"),
+        ("Closed - Do not call", false, "Closed - Do not call"),
+        ("unblocked", false, ""),
+    ] {
+        let file = format!("Phone,Status,DNC\n2025550143,{status},no\n");
+        let lead = read_with(file.as_bytes(), &[]).unwrap().0.remove(0);
+        assert_eq!(
+            (lead.has_opted_out, &*lead.unclear_mark),
+            (has_opted_out, unclear_mark),
+            "{status}"
+        );
+    }
+}

@@ -25,7 +25,11 @@ const NO: &str = "no n false f 0 nein falsch non faux falso нет ложь";
 const ALLOWS: &str = "null allow allowed zulassen erlaubt autoriser permitir разрешить";
 /// How a cell forbids calls in its own words, which also counts in a column of statuses.
 const FORBIDS: &str = "dnc dncl dncc donotcall donotphone donotcontact donotallow optout optedout unsubscribed \
+                       blocklist blocklisted blacklist blacklisted denylisted \
                        nichtanrufen nichtzulassen werbesperre nepasautoriser nopermitir незвонить неразрешать";
+/// A status that may be a refusal, but also a matter of an account or of a line.
+const DOUBTFUL_STATUSES: &str =
+    "blocked suppressed barred banned excluded gesperrt blockiert bloqué bloqueado заблокирован";
 const CONSENTS: &str = "optin optedin doubleoptin granted given agreed accepted consented subscribed webform website letter \
                         contract written signed erteilt zugestimmt webformular brief vertrag accordé accepté получено";
 /// A cell that begins with one of these says that the person has refused.
@@ -40,7 +44,7 @@ pub(super) enum Meaning {
     /// In a do-not-call column.
     MayBeCalled,
     NoConsent,
-    /// In a do-not-call column. The lead is left out.
+    /// In a do-not-call column, or one of statuses. The lead is left out.
     Unreadable,
     /// In a column of consents. The import stops.
     Unknown,
@@ -70,6 +74,16 @@ impl Meaning {
             Self::MayBeCalled
         } else {
             Self::Unreadable
+        }
+    }
+
+    /// `None` for a status that says nothing against a call, as most do.
+    pub(super) fn of_status(text: &str) -> Option<Self> {
+        let is_doubtful = |part: &str| forbids(part) || is_among(DOUBTFUL_STATUSES, part);
+        if forbids(text) {
+            Some(Self::Refusal)
+        } else {
+            has_part(text, is_doubtful).then_some(Self::Unreadable)
         }
     }
 
@@ -121,7 +135,11 @@ fn without_zero_fraction(text: &str) -> &str {
 
 /// True also for a part of a cell, as in "vip, do-not-call" and "Bob Roe - DO NOT CALL".
 pub(super) fn has_forbidding_part(text: &str) -> bool {
-    text.split([',', ';', '|', '(', ')']).flat_map(|part| part.split(" - ")).any(forbids)
+    has_part(text, forbids)
+}
+
+fn has_part(text: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
+    text.split([',', ';', '|', '(', ')']).flat_map(|part| part.split(" - ")).any(is_wanted)
 }
 
 /// True for the end of a cell such as "trade fair - withdrawn".
