@@ -1,6 +1,7 @@
 //! Reads a campaign's leads from a spreadsheet as people save it (`docs/operating/leads.md`).
 
 mod layout;
+mod letters;
 pub mod list;
 mod missed;
 #[cfg(test)]

@@ -550,3 +550,28 @@ fn statuses_that_stop_calls() {
         );
     }
 }
+
+// Goal: a title or a deciding cell means the same with any accents and in wide letters.
+#[test]
+fn spellings_do_not_hide_a_refusal() {
+    for (title, text) in [
+        ("De\u{301}sinscrit", "oui"),
+        ("Desinscrit", "oui"),
+        ("Ｄｏ ｎｏｔ ｃａｌｌ", "ｙｅｓ"),
+        ("ＴＰＳ", "１"),
+        ("Ｓｔａｔｕｓ", "Ｄｏ ｎｏｔ ｃｏｎｔａｃｔ"),
+        ("Consentement", "Retire\u{301}"),
+    ] {
+        let file = format!("Te\u{301}le\u{301}phone,{title}\n2025550143,{text}\n");
+        assert!(read_with(file.as_bytes(), &[]).unwrap().0[0].has_opted_out, "{title}");
+    }
+    assert_eq!(
+        meanings(&["accorde\u{301}", "y\u{336}e\u{336}s\u{336}"], &[]),
+        ["consent", "unknown"]
+    );
+    assert!(titles::speaks_of_refusals("Чёрный список"));
+    assert!(!titles::speaks_of_refusals("№ calls"));
+    for (_, _, known) in titles::ROLES {
+        assert_eq!(letters::folded(known), known);
+    }
+}

@@ -1,6 +1,9 @@
 //! What the title of a column of leads means.
 
-use super::{SAMPLE_ROWS, digits_in};
+use super::{
+    SAMPLE_ROWS, digits_in,
+    letters::{folded, unaccented},
+};
 use crate::{
     file_error::{FileError, Needs, Question},
     lines::Line,
@@ -26,23 +29,23 @@ pub(super) enum Role {
     Ignored,
 }
 
-/// Each role with its word, and the titles that mean it, without letter case and signs.
+/// Each role with its word, and the titles that mean it, without letter case, accents and signs.
 pub(super) const ROLES: [(Role, &str, &str); 12] = [
     (Role::Number, "number", ""),
     (
         Role::CountryCode,
         "country-code",
-        "phonecode countrycode callingcode dialcode dialingcode ländervorwahl",
+        "phonecode countrycode callingcode dialcode dialingcode landervorwahl",
     ),
     (Role::Name, "name", "name fullname contactname customername lead leadname nom nombre имя фио"),
-    (Role::FirstName, "first-name", "firstname givenname forename first vorname prénom prenom"),
+    (Role::FirstName, "first-name", "firstname givenname forename first vorname prenom"),
     (Role::LastName, "last-name", "lastname surname familyname last nachname familienname фамилия"),
     (
         Role::Reference,
         "reference",
         "reference ref id leadid customerid contactid externalid recordid customerno customernumber kundennummer kundennr vendorleadcode",
     ),
-    (Role::Zone, "zone", "timezone zone tz zeitzone fuseauhoraire часовойпояс"),
+    (Role::Zone, "zone", "timezone zone tz zeitzone fuseauhoraire часовоипояс"),
     (
         Role::Consent,
         "consent",
@@ -51,7 +54,7 @@ pub(super) const ROLES: [(Role, &str, &str); 12] = [
     (
         Role::ConsentEnds,
         "consent-ends",
-        "consentends consentend consentenddate consentuntil consentvaliduntil consentexpires consentexpiry consentexpirydate consentexpiration optinuntil einwilligungbis einwilligunggültigbis согласиедо",
+        "consentends consentend consentenddate consentuntil consentvaliduntil consentexpires consentexpiry consentexpirydate consentexpiration optinuntil einwilligungbis einwilligunggultigbis согласиедо",
     ),
     (
         Role::DoNotCall,
@@ -63,31 +66,31 @@ pub(super) const ROLES: [(Role, &str, &str); 12] = [
     (Role::Ignored, "ignore", ""),
 ];
 
-// Parts of titles, without letter case and signs.
-const CALLS: &str = "phone call telefon téléphon telefón anruf appel llamad voice звон";
+// Parts of titles, without letter case, accents and signs.
+const CALLS: &str = "phone call telefon telephon anruf appel llamad voice звон";
 const OTHER_CHANNELS: &str =
-    "mail sms text fax post newsletter whatsapp messenger chat push courri télécop correo";
-const OPT_OUTS: &str = "optout optedout unsubscribe désinscri désabonn abgemeldet отписа";
+    "mail sms text fax post newsletter whatsapp messenger chat push courri telecop correo";
+const OPT_OUTS: &str = "optout optedout unsubscribe desinscri desabonn abgemeldet отписа";
 const FORBIDDING: &str = "donotcall dontcall donotphone donotcontact dontcontact donotmarket dontmarket werbesperre blacklist \
                           blocklist nepasappeler nepascontacter nollamar nonchiamare nichtanrufen незвонить";
 const PERMITTING: &str = "callable contactable oktocall oktophone oktocontact cancall maycall cancontact maycontact subscribed \
                           acceptsmarketing allowmarketing marketingallowed allowcontact contactallowed permission permitted \
-                          erlaubnis zustimmung einverständnis autorisation autorización permiso consenso toestemming samtycke \
+                          erlaubnis zustimmung einverstandnis autorisation autorizacion permiso consenso toestemming samtycke \
                           samtykke zgoda разрешение";
 const NOT_ALLOWED: &str = "donotallow nichtzulassen nepasautoriser nopermitir неразрешать";
 
 // What may be a refusal, but also a count, a check that was made, or a matter of an account.
 /// Anywhere in a title, because German joins its words.
-const DOUBTFUL_PARTS: &str = "suppress robinson bloctel sperr widerspr widerruf verbot verweiger unerwünscht opposition \
-                              opposizion oposición oposicion belmeniet";
+const DOUBTFUL_PARTS: &str = "suppress robinson bloctel sperr widerspr widerruf verbot verweiger unerwunscht opposition \
+                              opposizion oposicion belmeniet";
 /// From the beginning of a word on.
 const DOUBTFUL_BEGINNINGS: &str = "nocall nophon notelephon notelemarket nocontact nomarketing nosolicit nocoldcall nomorecall \
     notcall notcontact nottobecall nottobecontact nevercall nevercontact donotsolicit donotdisturb donotdial donotring \
     blocked blockcall callblock barred banned denylist stoplist stopcall stopcontact stopmarketing exclude exclusion restrict \
     objected objection refus withdrawn revoked telephonepreference keinanruf keineanruf keinkontakt keinewerbung \
-    keintelefon nichtkontakt blockiert schwarzeliste listenoire listerouge pasdappel bloqu listanegra nomolest nãolig \
-    nãoperturb naoperturb bloccat listanera noncontatt nietbellen geblokkeerd spärr niedzwoni \
-    черныйспис чёрныйспис стоплист отказ запрет заблокир небеспоко";
+    keintelefon nichtkontakt blockiert schwarzeliste listenoire listerouge pasdappel bloqu listanegra nomolest naolig \
+    naoperturb bloccat listanera noncontatt nietbellen geblokkeerd sparr niedzwoni \
+    черныиспис стоплист отказ запрет заблокир небеспоко";
 /// As whole words.
 const DOUBTFUL_WORDS: &str = "tps ctps dncl dncr ndnc dnd ncpr nix rpo";
 
@@ -98,21 +101,11 @@ impl Role {
 }
 
 pub(super) fn names_numbers(title: &str) -> bool {
-    const BEGINNINGS: [&str; 10] = [
-        "tel",
-        "tél",
-        "mobil",
-        "cell",
-        "handy",
-        "rufnummer",
-        "festnetz",
-        "landline",
-        "msisdn",
-        "мобил",
-    ];
-    let lower = title.to_lowercase();
+    const BEGINNINGS: [&str; 9] =
+        ["tel", "mobil", "cell", "handy", "rufnummer", "festnetz", "landline", "msisdn", "мобил"];
+    let lower = folded(title);
     let is_one = |word: &str| BEGINNINGS.iter().any(|beginning| word.starts_with(beginning));
-    let bare = plain(title);
+    let bare = plain(&lower);
     let is_bare = ["number", "numbers", "nummer", "contactnumber", "номер"]
         .contains(&bare.trim_end_matches(|sign: char| sign.is_ascii_digit()));
     let has_word = ["phone", "telefon", "телефон"].iter().any(|word| lower.contains(word))
@@ -134,7 +127,7 @@ fn role_within(title: &str) -> Result<Option<Role>, FileError> {
                                marketing telephone telefon phone calls call contact werbe given source quelle status flag gdpr tcpa \
                                has for to by c";
     /// The same for a column of opt-outs that does not speak of calls. Others are of tracking, surveys and the like.
-    const OF_OPT_OUTS: &str = "unsubscribed unsubscribe optedout optout désinscrit désabonné abgemeldet отписан \
+    const OF_OPT_OUTS: &str = "unsubscribed unsubscribe optedout optout desinscrit desabonne abgemeldet отписан \
                                marketing contact customer global status flag lead from \
                                person all has yes no is of y n c";
     let letters = letters_of(title);
@@ -151,8 +144,7 @@ fn role_within(title: &str) -> Result<Option<Role>, FileError> {
     };
     let is_consent = has("consent optin optedin einwilligung согласие");
     let is_date = has_any(&letters.replace("candidate", ""), "date datum timestamp")
-        || title
-            .to_lowercase()
+        || folded(title)
             .split(|sign: char| !sign.is_alphabetic())
             .next_back()
             .is_some_and(|word| word == "at");
@@ -162,7 +154,7 @@ fn role_within(title: &str) -> Result<Option<Role>, FileError> {
         Ok(None)
     } else if is_consent && has("withdraw revok refus denied widerruf отозв") {
         Ok(Some(Role::DoNotCall))
-    } else if is_consent && has("expir until ends enddate gültig") {
+    } else if is_consent && has("expir until ends enddate gultig") {
         Ok(Some(Role::ConsentEnds))
     } else if is_date && (is_opt_out || forbids_calls(title) || may_forbid_calls(title)) {
         // It may as well be the day on which somebody has checked.
@@ -192,7 +184,7 @@ pub(super) fn ask_for_role(title: &str, cause: String, roles: &[Role]) -> FileEr
 }
 
 fn letters_of(title: &str) -> String {
-    title.to_lowercase().replace(|sign: char| !sign.is_alphabetic(), "")
+    folded(title).replace(|sign: char| !sign.is_alphabetic(), "")
 }
 
 fn has_any(letters: &str, parts: &str) -> bool {
@@ -208,7 +200,7 @@ fn forbids_calls(title: &str) -> bool {
     let letters = letters_of(title);
     has_any(&letters, FORBIDDING)
         || has_any(&letters, CALLS) && has_any(&letters, NOT_ALLOWED)
-        || title.to_lowercase().split(|sign: char| !sign.is_alphabetic()).any(|word| word == "dnc")
+        || folded(title).split(|sign: char| !sign.is_alphabetic()).any(|word| word == "dnc")
 }
 
 fn may_forbid_calls(title: &str) -> bool {
@@ -225,7 +217,7 @@ fn may_forbid_calls(title: &str) -> bool {
 /// In lower case. A capital begins a word too, as in "IsBlocked", and "No." is a number.
 fn words_of(title: &str) -> Vec<String> {
     let mut spaced = String::new();
-    for sign in title.chars() {
+    for sign in unaccented(title).chars() {
         if sign.is_uppercase() && spaced.ends_with(char::is_lowercase) {
             spaced.push(' ');
         }
@@ -247,7 +239,7 @@ pub(super) fn role_of(
     rows: &[Line],
     column: usize,
 ) -> Result<Option<Role>, FileError> {
-    let word = plain(title);
+    let word = plain(&folded(title));
     let known = ROLES.iter().find(|(.., titles)| titles.split_whitespace().any(|own| own == word));
     // Under the same title, some files have the country's letters.
     let has_codes = || {
@@ -258,7 +250,7 @@ pub(super) fn role_of(
         Some(Role::CountryCode) if !has_codes() => Ok(None),
         // What stands in brackets may turn a consent into that for another channel, or into its withdrawal.
         Some(Role::Consent | Role::DoNotCall)
-            if title.contains(['(', '[']) && !word_in_brackets_is_hint(title) =>
+            if unaccented(title).contains(['(', '[']) && !word_in_brackets_is_hint(title) =>
         {
             let is_register = word.ends_with("tps");
             if is_register { Ok(Some(Role::DoNotCall)) } else { role_within(title) }
@@ -276,6 +268,6 @@ fn is_id_of_dynamics(title: &str) -> bool {
 
 /// As in "Consent (yes/no)".
 fn word_in_brackets_is_hint(title: &str) -> bool {
-    let lower = title.to_lowercase();
+    let lower = folded(title);
     ["yes/no", "y/n", "ja/nein"].iter().any(|hint| lower.contains(hint))
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use tandem_proto::api::v1 as api;
 
+use super::letters::{folded, unaccented};
 use crate::{
     file_error::{FileError, Needs, Question},
     planning::{quoted, times::Spelt},
@@ -16,9 +17,9 @@ const VALUES_MAX: usize = 100;
 /// Unknown values that a refusal names.
 const VALUES_TOLD: usize = 10;
 
-const FORBIDDING_BYTES_MAX: usize = 32;
+const FORBIDDING_LETTERS_MAX: usize = 32;
 
-// The words have no letter case and no signs.
+// The words have no letter case, no accents and no signs.
 const YES: &str = "yes y true t 1 x ja j wahr oui vrai да истина";
 const NO: &str = "no n false f 0 nein falsch non faux falso нет ложь";
 /// How else a cell of a do-not-call column allows calls.
@@ -29,12 +30,12 @@ const FORBIDS: &str = "dnc dncl dncc donotcall donotphone donotcontact donotallo
                        nichtanrufen nichtzulassen werbesperre nepasautoriser nopermitir незвонить неразрешать";
 /// A status that may be a refusal, but also a matter of an account or of a line.
 const DOUBTFUL_STATUSES: &str =
-    "blocked suppressed barred banned excluded gesperrt blockiert bloqué bloqueado заблокирован";
+    "blocked suppressed barred banned excluded gesperrt blockiert bloque bloqueado заблокирован";
 const CONSENTS: &str = "optin optedin doubleoptin granted given agreed accepted consented subscribed webform website letter \
-                        contract written signed erteilt zugestimmt webformular brief vertrag accordé accepté получено";
+                        contract written signed erteilt zugestimmt webformular brief vertrag accorde accepte получено";
 /// A cell that begins with one of these says that the person has refused.
 const REFUSALS: &str = "withdrawn revoked refused declined denied rejected cancelled canceled objected unsubscribe unsubscribed \
-                        abgelehnt widerrufen widerruf widerspruch widersprochen refusé refus retiré отказ отозвано";
+                        abgelehnt widerrufen widerruf widerspruch widersprochen refuse refus retire отказ отозвано";
 /// A cell that begins with one of these gives no consent, although nobody need have refused.
 const LACKS: &str = "not none never null na unknown expired pending kein keine nicht unbekannt offen abgelaufen inconnu";
 
@@ -88,7 +89,8 @@ impl Meaning {
     }
 
     pub(super) fn of_consent(text: &str) -> Self {
-        let first = text.split([' ', ',', ';', ':']).next().unwrap_or_default();
+        let letters = unaccented(text);
+        let first = letters.split([' ', ',', ';', ':']).next().unwrap_or_default();
         // A spreadsheet's errors, as #N/A, begin with this sign in every language.
         if text.starts_with('#') || is_dash(text) {
             Self::NoConsent
@@ -96,7 +98,7 @@ impl Meaning {
             Self::Refusal
         } else if is_among(NO, first) || is_among(LACKS, first) {
             Self::NoConsent
-        } else if (is_among(YES, text) || is_among(CONSENTS, text)) && is_without_marks(text) {
+        } else if (is_among(YES, text) || is_among(CONSENTS, text)) && is_without_marks(&letters) {
             Self::Consent
         } else {
             Self::Unknown
@@ -112,12 +114,13 @@ pub fn is_bare_no(text: &str) -> bool {
 
 pub(super) fn forbids(text: &str) -> bool {
     // Every attribute of every lead is asked.
-    text.len() <= FORBIDDING_BYTES_MAX && is_among(FORBIDS, text)
+    text.chars().count() <= FORBIDDING_LETTERS_MAX && is_among(FORBIDS, text)
 }
 
 /// What stands in brackets counts too, as in "yes (withdrawn)".
 fn is_among(words: &str, text: &str) -> bool {
-    let text = without_zero_fraction(text);
+    let text = unaccented(text);
+    let text = without_zero_fraction(&text);
     let own: String =
         text.chars().filter(|sign| sign.is_alphanumeric()).flat_map(char::to_lowercase).collect();
     words.split_whitespace().any(|word| word == own)
@@ -139,7 +142,9 @@ pub(super) fn has_forbidding_part(text: &str) -> bool {
 }
 
 fn has_part(text: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
-    text.split([',', ';', '|', '(', ')']).flat_map(|part| part.split(" - ")).any(is_wanted)
+    let text = unaccented(text);
+    let mut parts = text.split([',', ';', '|', '(', ')']).flat_map(|part| part.split(" - "));
+    parts.any(is_wanted)
 }
 
 /// True for the end of a cell such as "trade fair - withdrawn".
@@ -196,7 +201,7 @@ impl Named {
                     quoted(text)
                 ));
             };
-            let value = value.trim().to_lowercase();
+            let value = folded(value.trim());
             match value.strip_suffix('*') {
                 Some(beginning) => named.beginnings.push((beginning.to_owned(), meaning)),
                 None => _ = named.whole.insert(value, meaning),
@@ -207,7 +212,7 @@ impl Named {
 
     /// A `*` stands only for unknown values, so it never turns a refusal into a consent.
     pub(super) fn meaning_of_consent(&self, text: &str) -> Meaning {
-        let lower = text.to_lowercase();
+        let lower = folded(text);
         let known = self.whole.get(&lower).copied().unwrap_or_else(|| Meaning::of_consent(text));
         if known != Meaning::Unknown {
             return known;

@@ -1,5 +1,6 @@
 //! Finds the row that names a table's columns, below any titles, and tells which column holds what.
 
+use icu_normalizer::ComposingNormalizerBorrowed;
 use tandem_proto::api::v1 as api;
 
 use super::{Account, listed, quoted};
@@ -17,8 +18,11 @@ const TITLES_SHOWN: usize = 12;
 
 /// Without letter case, blanks, signs and remarks in brackets: `Calls offered (#)` is `callsoffered`.
 pub(crate) fn plain(name: &str) -> String {
-    let name = name.split(['(', '[']).next().unwrap_or_default();
-    name.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+    // Macs save a letter and its accent apart, and East Asian keyboards write wide letters. № would become the word "No".
+    let signs = name.chars().filter(|sign| *sign != '№');
+    let signs = ComposingNormalizerBorrowed::new_nfkc().normalize_iter(signs);
+    let before_brackets = signs.take_while(|sign| !['(', '['].contains(sign));
+    before_brackets.filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 /// What a column may hold.
