@@ -24,7 +24,7 @@ const ROWS_PER_REQUEST: usize = 500;
 const TITLE_BYTES_PER_REQUEST: usize = 1024 * 1024;
 
 /// Also one that a spreadsheet has spoiled, so that its line gets the right complaint.
-fn looks_like_number(text: &str) -> bool {
+pub(super) fn looks_like_number(text: &str) -> bool {
     let is_date = matches!(
         text.as_bytes(),
         [_, _, _, _, b'-', b'0' | b'1', _, b'-', b'0'..=b'3', _]
@@ -241,6 +241,10 @@ impl Layout {
             .map(move |&column| (self.columns[column].1.as_str(), cell(line, Some(column))))
     }
 
+    pub(super) fn is_status(&self, column: usize) -> bool {
+        self.statuses.contains(&column)
+    }
+
     /// The cells of a role that are not empty, with their titles.
     pub(super) fn titled<'a>(
         &'a self,
@@ -287,6 +291,10 @@ impl Layout {
 
     pub(super) fn unwatched(&self) -> impl Iterator<Item = (usize, &str)> {
         self.unwatched.iter().map(|at| (*at, self.columns[*at].1.as_str()))
+    }
+
+    pub(super) fn role_at(&self, column: usize) -> Option<Role> {
+        self.columns.get(column).map(|(role, _)| *role)
     }
 
     pub(super) fn is_attribute(&self, column: usize) -> bool {

@@ -2,7 +2,7 @@
 
 use super::{
     digits_in,
-    layout::Layout,
+    layout::{Layout, looks_like_number},
     titles::{self, Role},
     values::{self, Meaning},
 };
@@ -76,6 +76,64 @@ pub(super) fn check_unfinished(layout: &Layout, last: &Line) -> Result<(), FileE
         .into()),
         None => Ok(()),
     }
+}
+
+/// A row with fewer cells than the table has columns. Its writer has omitted empty cells, or a line break has cut it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ShortRow {
+    line: usize,
+    cells: usize,
+}
+
+impl ShortRow {
+    /// True if the line may be the rest of this row's last cell, followed by its other cells.
+    fn may_go_on_in(self, layout: &Layout, line: &Line) -> bool {
+        let has_number = layout.cells(line, Role::Number).any(looks_like_number);
+        let fits_last_cell = layout.role_at(self.cells - 1) != Some(Role::Number)
+            || looks_like_number(cell(line, Some(0)));
+        !has_number && fits_last_cell && line.cells.len() < layout.width()
+    }
+
+    /// True if this row would stop calls, were the line its rest.
+    fn has_refusal_in(self, layout: &Layout, line: &Line) -> bool {
+        let last = self.cells - 1;
+        let further = (last + line.cells.len()).saturating_sub(layout.width());
+        // Too long for a rest, and blank where a number belongs: it is a lead without a number.
+        if further > 0 && layout.cell(line, Role::Number).is_empty() {
+            return false;
+        }
+        let stops_calls = |column: usize, text: &str| {
+            layout.role_at(column).is_some_and(|role| may_stop_calls(role, text))
+                || layout.is_status(column) && Meaning::of_status(text).is_some()
+        };
+        // The cell that was cut may hold separators too.
+        (self.cells..layout.width()).any(|column| {
+            let places = [column - last, column - last + further];
+            places.into_iter().any(|at| stops_calls(column, cell(line, Some(at))))
+        })
+    }
+}
+
+/// Finds a refusal that a line break without quotation marks has cut off the row above. Returns what is above the next line.
+pub(super) fn check_line_break(
+    layout: &Layout,
+    above: Option<ShortRow>,
+    line: &Line,
+) -> Result<Option<ShortRow>, FileError> {
+    let is_short = |row: &ShortRow| (1..layout.width()).contains(&row.cells);
+    let own = Some(ShortRow { line: line.number, cells: line.cells.len() }).filter(is_short);
+    let Some(above) = above.filter(|above| above.may_go_on_in(layout, line)) else {
+        return Ok(own);
+    };
+    if above.has_refusal_in(layout, line) {
+        return Err(format!(
+            "line {0} ends early, and line {1} may be its rest with a refusal; put a cell that contains a line break in quotation marks, or delete line {1} if it is no lead",
+            above.line, line.number
+        )
+        .into());
+    }
+    let joined = ShortRow { cells: above.cells - 1 + line.cells.len(), ..above };
+    Ok(Some(joined).filter(is_short).or(own))
 }
 
 fn has_shifted_refusal(layout: &Layout, line: &Line) -> bool {

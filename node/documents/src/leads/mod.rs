@@ -248,6 +248,8 @@ pub struct Batch {
 pub struct LeadFile<R> {
     rows: Rows<R>,
     unread: Vec<Line>,
+    /// The row before `unread`, if it may go on there.
+    short_row: Option<missed::ShortRow>,
     /// That of the consents' ends. It is `None` while the file is checked, which only gathers `clues`.
     spelling: Option<Spelling>,
     clues: Clues,
@@ -290,6 +292,7 @@ impl<R: Read> LeadFile<R> {
         Ok(Self {
             rows,
             unread,
+            short_row: None,
             spelling,
             clues: Clues::default(),
             layout,
@@ -366,6 +369,7 @@ impl<R: Read> LeadFile<R> {
             if self.layout.is_head(&line) {
                 continue;
             }
+            self.short_row = missed::check_line_break(&self.layout, self.short_row, &line)?;
             missed::check_row(&self.layout, &line)?;
             if self.spelling.is_none() {
                 self.note_clues(&line);

@@ -575,3 +575,24 @@ fn spellings_do_not_hide_a_refusal() {
         assert_eq!(letters::folded(known), known);
     }
 }
+
+// Goal: a line break without quotation marks hides no refusal, and rows that only omit their empty cells pass.
+#[test]
+fn a_line_break_hides_no_refusal() {
+    for text in [
+        "Name,Phone,Note,DNC\nAnn,+441632960106,first line\nsecond line,yes\nBob,+441632960107,,no\n",
+        "Name,Phone,Note,DNC\nAnn,+441632960106,first\nsecond\nthird, last,yes\nBob,+441632960107,,no\n",
+        "Name,Phone,Note,Consent\nAnn,+441632960106,first\nsecond,withdrawn\nBob,+441632960107,,yes\n",
+        "Name,Phone,Note,Status\nAnn,+441632960106,first\nsecond,DNC\nBob,+441632960107,,new\n",
+        "Name,Note,Phone,DNC\nAnn,first\nsecond,+441632960106,yes\nBob,,+441632960107,no\n",
+    ] {
+        let said = numbers(text, &[]).unwrap_err().to_string();
+        assert!(said.contains("line 2 ends early"), "{text}: {said}");
+    }
+    for between in ["", "Cy\n", "Cy,,note\n", "Cy,,,yes\n", "Total,2\n"] {
+        let text =
+            format!("Name,Phone,Note,DNC\nAnn,+441632960106,note\n{between}Bob,+441632960107\n");
+        let found = numbers(&text, &[]).unwrap();
+        assert!(found.split_whitespace().any(|number| number == "+441632960106"), "{text}");
+    }
+}
