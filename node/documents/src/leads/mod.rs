@@ -25,6 +25,7 @@ use self::{
     titles::Role,
     values::{Meaning, Named, Tally},
 };
+pub(crate) use self::{titles::is_deciding_title, values::is_deciding_word};
 pub use self::{
     values::is_bare_no,
     zones::{check_zones, zone_named},

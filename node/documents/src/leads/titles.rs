@@ -233,6 +233,14 @@ pub(super) fn speaks_of_refusals(title: &str) -> bool {
     role_within(title).map_or(true, |role| matches!(role, Some(Role::DoNotCall | Role::Consent)))
 }
 
+/// True for the title of a column that may decide whether a person is called.
+pub(crate) fn is_deciding_title(title: &str) -> bool {
+    matches!(
+        role_of(title, &[], 0),
+        Err(_) | Ok(Some(Role::DoNotCall | Role::Consent | Role::ConsentEnds))
+    )
+}
+
 /// The role of a column that nobody has named, unless it holds numbers or an attribute.
 pub(super) fn role_of(
     title: &str,

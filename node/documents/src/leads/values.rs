@@ -112,6 +112,11 @@ pub fn is_bare_no(text: &str) -> bool {
     is_among(NO, text)
 }
 
+/// True for a yes, a no or a refusal, which may stop calls under any title.
+pub(crate) fn is_deciding_word(text: &str) -> bool {
+    [YES, NO, REFUSALS, FORBIDS, DOUBTFUL_STATUSES].into_iter().any(|words| is_among(words, text))
+}
+
 pub(super) fn forbids(text: &str) -> bool {
     // Every attribute of every lead is asked.
     text.chars().count() <= FORBIDDING_LETTERS_MAX && is_among(FORBIDS, text)

@@ -1,16 +1,20 @@
 //! Writes the cells of a sheet as text that every import reads without doubt: dates as ISO 8601, and times with seconds.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{borrow::Cow, collections::BTreeMap, ops::Bound};
 
 use calamine::{Data, ExcelDateTime};
 use jiff::SignedDuration;
 
 use super::damaged;
+use crate::{
+    leads::{is_deciding_title, is_deciding_word},
+    planning::columns::TITLE_LINES_MAX,
+};
 
 /// A row and a column, both from 0.
 pub(super) type Place = (u32, u32);
-/// The last row of each cell that is merged over several rows, by the place of its value.
-pub(super) type Merged = BTreeMap<Place, u32>;
+/// The last place of each merged cell, by the place of its value.
+pub(super) type Merged = BTreeMap<Place, Place>;
 
 const DAY_S: f64 = 86_400.0;
 /// A spreadsheet shows so many digits of a number. What its file has beyond them is noise.
@@ -27,6 +31,10 @@ pub(super) struct Csv {
     pub(super) merged: Merged,
     /// The last row and the text of the merged cells that reach this row, by their column.
     from_above: BTreeMap<u32, (u32, String)>,
+    /// The rows so far that are not empty.
+    filled_rows: usize,
+    /// The columns that have a cell where titles may stand. True if it is that of refusals or consents.
+    titled: BTreeMap<u32, bool>,
 }
 
 impl Csv {
@@ -34,8 +42,17 @@ impl Csv {
         // Of separators that divide equally many lines, the reader of tables takes this one.
         let writer =
             csv::WriterBuilder::new().delimiter(b';').flexible(true).from_writer(Vec::new());
-        let (merged, from_above) = Default::default();
-        Self { writer, row: 0, width: 0, bytes_max, keeps_line_breaks, merged, from_above }
+        Self {
+            writer,
+            row: 0,
+            width: 0,
+            bytes_max,
+            keeps_line_breaks,
+            merged: Merged::new(),
+            from_above: BTreeMap::new(),
+            filled_rows: 0,
+            titled: BTreeMap::new(),
+        }
     }
 
     pub(super) fn put(
@@ -57,7 +74,9 @@ impl Csv {
         while self.row < place.0 {
             self.end_row()?;
         }
-        if self.width == 0 {
+        let begins_row = self.width == 0;
+        if begins_row {
+            self.filled_rows += 1;
             self.from_above.retain(|_, (last_row, _)| *last_row >= place.0);
         }
         self.fill_to(place.1)?;
@@ -68,8 +87,20 @@ impl Csv {
                 text = crate::lines::on_one_line(text.trim()).into();
             }
         }
-        if let Some(&last_row) = self.merged.get(&place) {
+        if let Some(&(last_row, last_column)) = self.merged.get(&place) {
             self.from_above.insert(place.1, (last_row, text.to_string()));
+            // A merged cell must not hide a refusal in its further columns. Headings and titles are not repeated, because
+            // they begin their row or have no title above them.
+            let is_word = is_deciding_word(&text);
+            let covered = (Bound::Excluded(place.1), Bound::Included(last_column.max(place.1)));
+            for (&column, &is_deciding) in self.titled.range(covered) {
+                if is_word || (is_deciding && !begins_row) {
+                    self.from_above.insert(column, (last_row, text.to_string()));
+                }
+            }
+        }
+        if !self.merged.is_empty() && self.filled_rows <= TITLE_LINES_MAX {
+            *self.titled.entry(place.1).or_default() |= is_deciding_title(&text);
         }
         self.write(&text)
     }

@@ -88,8 +88,7 @@ fn read_xlsx(
         Ok(false)
     })?;
     let areas = book.merge_cells_by_sheet_name(&name).map_err(damaged)?;
-    let tall = areas.into_iter().filter(|area| area.end.0 > area.start.0);
-    csv.merged = tall.map(|area| (area.start, area.end.0)).collect();
+    csv.merged = areas.into_iter().map(|area| (area.start, area.end)).collect();
     let masks = Masks::find(&mut book, &name)?;
     let mut cells = book.worksheet_cells_reader(&name).map_err(damaged)?;
     while let Some(cell) = cells.next_cell_with_formula_metadata().map_err(damaged)? {

@@ -67,8 +67,11 @@ pub(super) fn untold(bytes: &[u8], sheet: &str) -> Result<Untold, String> {
             }
             "table:table-cell" | "table:covered-table-cell" if is_wanted => {
                 let rows: u32 = count("table:number-rows-spanned")?;
-                if rows > 1 {
-                    untold.merged.insert((row, column), row.saturating_add(rows - 1));
+                let columns: u32 = count("table:number-columns-spanned")?;
+                if rows > 1 || columns > 1 {
+                    let last_row = row.saturating_add(rows.saturating_sub(1));
+                    let last_column = column.saturating_add(columns.saturating_sub(1));
+                    untold.merged.insert((row, column), (last_row, last_column));
                 }
                 let first = column;
                 column = column.saturating_add(count("table:number-columns-repeated")?);

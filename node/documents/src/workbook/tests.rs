@@ -186,3 +186,42 @@ fn an_empty_result_is_stored() {
         .replace("\n        ", "");
     assert_eq!(read(&ods(&row), "").as_deref(), Ok("Ann;\n"));
 }
+
+// Goal: a cell that is merged sideways holds in a column of refusals, and a merged heading or title is not repeated.
+#[test]
+fn a_merged_cell_holds_in_a_column_of_refusals() {
+    let expected = Ok("Leads;\nName;;Mail;DNC\nAnn;;yes;yes\nBob;;ask;ask\nNorth;\n");
+    // Each text with the number of its columns.
+    let table: [&[(&str, u8)]; 5] = [
+        &[("Leads", 4)],
+        &[("Name", 2), ("Mail", 1), ("DNC", 1)],
+        &[("Ann", 2), ("yes", 2)],
+        &[("Bob", 2), ("ask", 2)],
+        &[("North", 4)],
+    ];
+    let mut xlsx_rows = Vec::new();
+    let mut areas = Vec::new();
+    let mut ods_rows = Vec::new();
+    for (row, cells) in (1..).zip(table) {
+        xlsx_rows.push(format!(r#"<row r="{row}">"#));
+        ods_rows.push("<table:table-row>".to_owned());
+        let mut column = b'A';
+        for &(text, width) in cells {
+            let first = char::from(column);
+            let last = char::from(column + width - 1);
+            column += width;
+            xlsx_rows
+                .push(format!(r#"<c r="{first}{row}" t="inlineStr"><is><t>{text}</t></is></c>"#));
+            areas.push(format!(r#"<mergeCell ref="{first}{row}:{last}{row}"/>"#));
+            ods_rows.push(format!(
+                r#"<table:table-cell office:value-type="string" table:number-columns-spanned="{width}"><text:p>{text}</text:p></table:table-cell>"#
+            ));
+            ods_rows.push("<table:covered-table-cell/>".repeat(usize::from(width - 1)));
+        }
+        xlsx_rows.push("</row>".to_owned());
+        ods_rows.push("</table:table-row>".to_owned());
+    }
+    let merged = format!("<mergeCells>{}</mergeCells>", areas.concat());
+    assert_eq!(read(&xlsx_merging(&xlsx_rows.concat(), "", &merged), "").as_deref(), expected);
+    assert_eq!(read(&ods(&ods_rows.concat()), "").as_deref(), expected);
+}
