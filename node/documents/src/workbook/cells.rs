@@ -3,7 +3,7 @@
 use std::{borrow::Cow, collections::BTreeMap, ops::Bound};
 
 use calamine::{Data, ExcelDateTime};
-use jiff::SignedDuration;
+use jiff::{SignedDuration, civil::DateTime};
 
 use super::damaged;
 use crate::{
@@ -176,7 +176,7 @@ fn text_of(value: &Data) -> Cow<'_, str> {
         Data::Bool(false) => "FALSE".into(),
         Data::Float(number) => shown(*number).into(),
         Data::DateTime(moment) => moment_text(moment).into(),
-        Data::DateTimeIso(text) => without_midnight(text).replacen('T', " ", 1).into(),
+        Data::DateTimeIso(text) => date_text(text).into(),
         Data::DurationIso(text) => match text.parse::<SignedDuration>() {
             Ok(duration) => clock_text(duration.as_secs_f64()).into(),
             Err(_) => text.into(),
@@ -190,6 +190,22 @@ fn shown(number: f64) -> String {
     rounded.parse().unwrap_or(number).to_string()
 }
 
+/// A date of ISO 8601 with its time, to the second.
+fn date_text(iso: &str) -> String {
+    let rounded = to_the_second(iso);
+    without_midnight(rounded.as_deref().unwrap_or(iso)).replacen('T', " ", 1)
+}
+
+/// Sums of times fall just short of the second that a spreadsheet shows. `None` if there is nothing to round.
+fn to_the_second(iso: &str) -> Option<String> {
+    let (whole, fraction) = iso.split_once('.')?;
+    let offset = fraction.trim_start_matches(|sign: char| sign.is_ascii_digit());
+    let carry = i64::from(fraction.starts_with(['5', '6', '7', '8', '9']));
+    let time = whole.parse::<DateTime>().ok();
+    let rounded = time.and_then(|time| time.checked_add(SignedDuration::from_secs(carry)).ok());
+    Some(rounded.map_or_else(|| format!("{whole}{offset}"), |time| format!("{time}{offset}")))
+}
+
 /// A workbook cannot tell a date from its midnight, and a column of times has both.
 fn without_midnight(text: &str) -> &str {
     text.strip_suffix("T00:00:00").unwrap_or(text)
@@ -200,9 +216,10 @@ fn moment_text(moment: &ExcelDateTime) -> String {
     if moment.is_duration() || moment.as_f64() < 2.0 {
         return clock_text(moment.as_f64() * DAY_S);
     }
-    let (year, month, day, hour, minute, second, _) = moment.to_ymd_hms_milli();
-    let text = format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}");
-    without_midnight(&text).replace('T', " ")
+    let (year, month, day, hour, minute, second, milli) = moment.to_ymd_hms_milli();
+    date_text(&format!(
+        "{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{milli:03}"
+    ))
 }
 
 fn clock_text(seconds: f64) -> String {

@@ -225,3 +225,13 @@ fn a_merged_cell_holds_in_a_column_of_refusals() {
     assert_eq!(read(&xlsx_merging(&xlsx_rows.concat(), "", &merged), "").as_deref(), expected);
     assert_eq!(read(&ods(&ods_rows.concat()), "").as_deref(), expected);
 }
+
+// Goal: a date is rounded to the second, so it is the day that a spreadsheet shows.
+#[test]
+fn dates_are_rounded_to_the_second() {
+    let expected = Ok("2027-01-11;2027-01-10 09:30:00\n");
+    let row = r#"<table:table-row><table:table-cell office:date-value="2027-01-10T23:59:59.99"/><table:table-cell office:date-value="2027-01-10T09:30:00.4"/></table:table-row>"#;
+    assert_eq!(read(&ods(row), "").as_deref(), expected);
+    let row = r#"<row r="1"><c r="A1" s="1"><v>46397.99999988426</v></c><c r="B1" s="1"><v>46397.39583796296</v></c></row>"#;
+    assert_eq!(read(&xlsx(row, ""), "").as_deref(), expected);
+}
