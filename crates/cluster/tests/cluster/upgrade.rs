@@ -105,7 +105,7 @@ fn what_can_stop_calls_holds_the_upgrade() {
     let steps = vec![
         Value::table([
             ("name", "account".into()),
-            ("collect", Value::List(vec!["enter-account".into()])),
+            ("collect", Value::List(vec!["enter-number".into()])),
             ("digits_max", Value::Whole(16)),
         ]),
         Value::table([("name", "line".into()), ("queue", "sales".into())]),

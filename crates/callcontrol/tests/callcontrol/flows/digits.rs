@@ -124,7 +124,7 @@ fn other_long_numbers_are_kept() {
     let taken = r#", "takes_card_like": true"#;
     for (settings, digits) in [
         (taken, "4111111111111112"),
-        ("", "9111111111111112"),
+        ("", "0111111111111112"),
         ("", "41111111111111"),
         ("", "41111111111111111300"),
         (taken, CARD),
