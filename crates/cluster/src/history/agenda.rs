@@ -18,6 +18,7 @@ use super::{
 use crate::{
     alone::Merged,
     ids::{NodeId, Ordinal},
+    lanes::start_of_lane,
     machine::Machine,
 };
 
@@ -58,11 +59,12 @@ impl Agenda {
             && (self.awaits_contact(machine, erasure) || self.awaits_outside_talk(machine, erasure))
     }
 
-    /// A lone site numbers its contacts by itself, so after a merge their order says nothing.
+    /// A lone site numbers its contacts by itself. So their order says nothing, also if it has merged before the erasure.
     fn awaits_outside_talk(&self, machine: &Machine, erasure: &Erasure) -> bool {
         let calls = machine.conversations().iter().filter(|call| call.tenant == erasure.tenant);
         let mut theirs = calls.filter(|call| machine.talks_outside(call, &erasure.spellings));
-        theirs.any(|call| call.contact.ordinal < erasure.id || self.has_merged_since(erasure))
+        let may_be_earlier = |ordinal: Ordinal| ordinal < erasure.id || start_of_lane(ordinal) > 0;
+        theirs.any(|call| may_be_earlier(call.contact.ordinal) || self.has_merged_since(erasure))
     }
 
     /// True while a contact of the erasure's caller is not over. Without a merge only a call counts: a restored backup may
