@@ -13,6 +13,10 @@ const SEEDS: u64 = 200;
 const KEPT: &[(&str, &str)] = &[
     ("answered-while-cancelled", include_str!("../plans/answered-while-cancelled.json")),
     ("erased-while-talking-outside", include_str!("../plans/erased-while-talking-outside.json")),
+    (
+        "erased-in-a-lone-sites-outside-talk",
+        include_str!("../plans/erased-in-a-lone-sites-outside-talk.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),
