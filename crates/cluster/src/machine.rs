@@ -42,7 +42,7 @@ use crate::{
         streams::LegStreams,
         trunk::{TrunkLeg, TrunkPassword, TrunkReport},
     },
-    campaigns::{Campaign, LastDial, attempt::Attempt},
+    campaigns::{Campaign, LastDial, attempt::Attempt, partial::PartialRefusal},
     command::{Batch, BatchError, Command, EncodedOutcomes, Envelope, Outcome, Rejection},
     configuration::ConfigurationVersion,
     conversion::Conversion,
@@ -279,6 +279,7 @@ machine_tables! {
             /// Each side notes its own.
             agent_gaps: AgentGaps { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
             charges: Charges { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            partial_refusals: PartialRefusal { alone: LeftOut, erasure: Passing, index: Plain, call: None },
         }
         pub(crate) group: GroupId,
         pub(crate) queue: Queue,

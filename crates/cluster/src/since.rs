@@ -268,7 +268,7 @@ impl Command {
                     });
                     since.fold(CAMPAIGNS_SINCE, u16::max)
                 }
-                CampaignCommand::ChangeLeads(_) | CampaignCommand::NoteRefusals { .. } => {
+                CampaignCommand::ChangeLeads(_) | CampaignCommand::NoteRefusals { .. } | CampaignCommand::CompleteRefusals { .. } => {
                     SAFE_DEFAULTS_SINCE
                 }
             },

@@ -33,7 +33,7 @@ use crate::{
         consensus::{Core, Office, Then},
         storage::{
             Store, history,
-            leads::{OnDisk, campaigns_of, leads_with},
+            leads::{OnDisk, leads_with},
             read_aside, registers,
         },
     },
@@ -222,7 +222,7 @@ async fn refusing_elsewhere(
     tenant: TenantId,
     numbers: Vec<CallerNumber>,
 ) -> Result<BTreeSet<CallerNumber>, StoreError> {
-    let campaigns = core.view(|replica, _| campaigns_of(&replica.0, tenant));
+    let campaigns = core.view(|replica, _| replica.0.campaigns_of(tenant));
     if campaigns.len() < 2 {
         return Ok(BTreeSet::new());
     }

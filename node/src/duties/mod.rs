@@ -8,6 +8,7 @@ pub(crate) mod articles;
 pub(crate) mod dialler;
 pub(crate) mod emergencies;
 pub(crate) mod live;
+mod refusals;
 mod runner;
 pub(crate) mod sampling;
 pub(crate) mod saved_reports;
@@ -53,6 +54,7 @@ async fn keep(shared: Arc<Shared>, reporter: Arc<dyn Reporter>) {
         run(core(), webhooks::Reporting(&webhooks)),
         run(core(), alerts::Judging::new(&shared.rosters)),
         run(core(), dialler::Dialling::new()),
+        run(core(), refusals::Completing),
         run(core(), sampling::Sampling::new(&shared.foreground)),
         run(core(), saved_reports::Sendings::new(sender))
     );

@@ -289,6 +289,30 @@ fn an_unwanted_call_is_an_opt_out() {
     assert!(world.log.machine.has_opted_out(TENANT, &other));
 }
 
+// Goal: a 607 to a callback is an opt-out of the other numbers that the person's lead has, also in a paused campaign (K3).
+#[test]
+fn an_unwanted_callback_is_an_opt_out_of_all_numbers() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Rejects(2_000, 607);
+    let [other, stranger] = ["+4950100002", "+4950100003"];
+    start(&mut world, "spring", r#""tries_max": 1"#, vec![lead(&[ANN, other]), lead(&[stranger])]);
+    let pause =
+        CampaignCommand::Switch { tenant: TENANT, campaign: name("spring"), to: Switch::Paused };
+    world.command(pause.into()).unwrap();
+    for (number, after_ms) in [(ANN, 5_000), (other, 40_000)] {
+        let due = UtcMillis(world.log.machine.queue().utc().unwrap().0 + after_ms);
+        let (queue, number) = (Some(name("sales")), CallerNumber::new(number));
+        let promise = OutgoingCommand::Promise { tenant: TENANT, agent: None, queue, number, due };
+        world.command(promise.into()).unwrap();
+    }
+    world.run(60_000);
+    let machine = &world.log.machine;
+    let have_opted_out =
+        [ANN, other, stranger].map(|to| machine.has_opted_out(TENANT, &CallerNumber::new(to)));
+    assert_eq!((have_opted_out, called(&world)), ([true, true, false], 1));
+    assert!(machine.partial_refusals().is_empty());
+}
+
 // Goal: a number that a filter blocks with 608 is not called again. The lead's next number is, and nobody has opted out.
 #[test]
 fn a_blocked_number_is_not_called_again() {

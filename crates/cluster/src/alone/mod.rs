@@ -121,6 +121,7 @@ impl Machine {
                         if let Past::OptedOut { tenant, numbers } = fact {
                             let new = self.new_refusals(*tenant, numbers);
                             self.cancel_calls_to(*tenant, &new, events);
+                            self.note_partial_refusals(*tenant, numbers);
                         }
                         self.take_past(site, fact)?;
                     }

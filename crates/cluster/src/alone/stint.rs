@@ -560,6 +560,7 @@ fn can_be_merged(command: &Command) -> bool {
             | CampaignCommand::Remove { .. }
             | CampaignCommand::ChangeLeads(_)
             | CampaignCommand::NoteRefusals { .. }
+            | CampaignCommand::CompleteRefusals { .. }
             | CampaignCommand::Dial(_) => false,
         },
         Command::Form { command, .. } => match **command {

@@ -38,6 +38,7 @@ pub(super) fn subjects(command: &CampaignCommand) -> (TenantId, Vec<Subject>) {
         // The node notes a request for changes once, however many commands it takes.
         CampaignCommand::ChangeLeads(_)
         | CampaignCommand::NoteRefusals { .. }
+        | CampaignCommand::CompleteRefusals { .. }
         | CampaignCommand::Dial(_) => return (TenantId::CLUSTER, Vec::new()),
     };
     (*tenant, vec![subject])

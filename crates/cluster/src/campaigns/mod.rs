@@ -4,7 +4,7 @@
 //! [attempts](attempt). The leader's [`dialler`] reads the next leads, finds the [`pace`], and proposes them. Apply then checks
 //! the [`rules`] and the limit of abandoned calls (`dial`), so no estimate of a leader can pass either. `follow` takes each
 //! attempt along with its call, and `ending` records it. [`changes`] closes, corrects and reopens leads, by what [`reading`] has found
-//! on a disk. `refusals` has the opt-outs.
+//! on a disk. `refusals` has the opt-outs, and [`partial`] completes those that name too few numbers.
 
 pub mod attempt;
 pub mod changes;
@@ -16,6 +16,7 @@ pub(crate) mod index;
 mod jump;
 pub mod lead;
 pub mod pace;
+pub mod partial;
 pub mod reading;
 mod refusals;
 pub mod rules;
@@ -153,6 +154,12 @@ pub enum CampaignCommand {
         numbers: Vec<CallerNumber>,
         holds: bool,
     },
+    /// The leader has found these `others` in the leads who have the `refused` numbers.
+    CompleteRefusals {
+        tenant: TenantId,
+        refused: Vec<CallerNumber>,
+        others: Vec<CallerNumber>,
+    },
 }
 
 /// Stored, so only append.
@@ -282,6 +289,12 @@ impl Machine {
         &self.campaigns
     }
 
+    /// Those that have a row.
+    #[must_use]
+    pub fn campaigns_of(&self, tenant: TenantId) -> Vec<CampaignId> {
+        self.campaigns.iter().filter(|row| row.tenant == tenant).map(|row| row.id).collect()
+    }
+
     /// True from the machine version on that can close and correct leads, and lets every kind of refusal hold.
     #[must_use]
     pub fn has_campaign_guards(&self) -> bool {
@@ -311,6 +324,9 @@ impl Machine {
             CampaignCommand::ChangeLeads(changes) => return self.change_leads(changes, events),
             CampaignCommand::NoteRefusals { tenant, numbers, holds } => {
                 self.note_refusals(*tenant, numbers, *holds, events);
+            }
+            CampaignCommand::CompleteRefusals { tenant, refused, others } => {
+                self.complete_refusals(*tenant, refused, others, events);
             }
             CampaignCommand::Switch { tenant, campaign, to } => {
                 let row = self.campaign_or_new(*tenant, campaign)?;

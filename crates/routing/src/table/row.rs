@@ -203,6 +203,7 @@ pub enum TableTag {
     TokenCreator = 148,
     AgentGaps = 149,
     Charges = 150,
+    PartialRefusal = 151,
 }
 
 /// A row as it is stored: key and, unless it was deleted, value.

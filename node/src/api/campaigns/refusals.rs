@@ -33,7 +33,7 @@ use crate::{
         consensus::Then,
         storage::{
             GROUP, Store,
-            leads::{OnDisk, campaigns_of, leads_with},
+            leads::{OnDisk, leads_with},
         },
     },
     errors::rejections::outcome,
@@ -145,7 +145,7 @@ impl Api {
         tenant: TenantId,
         numbers: Vec<CallerNumber>,
     ) -> Result<KnownNumbers, Status> {
-        let campaigns = self.core()?.view(|replica, _| campaigns_of(&replica.0, tenant));
+        let campaigns = self.core()?.view(|replica, _| replica.0.campaigns_of(tenant));
         if campaigns.is_empty() {
             return Ok(KnownNumbers { numbers: BTreeSet::new(), is_complete: true });
         }

@@ -170,7 +170,7 @@ impl Api {
         tenant: TenantId,
         spellings: Vec<CallerNumber>,
     ) -> Result<Vec<String>, Status> {
-        let campaigns = self.core()?.view(|replica, _| leads::campaigns_of(&replica.0, tenant));
+        let campaigns = self.core()?.view(|replica, _| replica.0.campaigns_of(tenant));
         let search =
             move |store: &Store| leads::other_numbers(store, tenant, &campaigns, &spellings);
         let (numbers, _) = self.read_history(search).await?;
@@ -213,7 +213,7 @@ impl Api {
         spellings: Vec<CallerNumber>,
     ) -> Result<Option<bool>, Status> {
         let scan = self.ended_contacts(0..u64::MAX)?;
-        let campaigns = self.core()?.view(|replica, _| leads::campaigns_of(&replica.0, tenant));
+        let campaigns = self.core()?.view(|replica, _| replica.0.campaigns_of(tenant));
         let search = move |store: &Store| {
             for number in &spellings {
                 if leads::has_rows_of(store, tenant, &campaigns, number)? {

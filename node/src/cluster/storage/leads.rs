@@ -10,7 +10,6 @@ use tandem_cluster::{
         stored::{Stored, Try},
     },
     ids::TenantId,
-    machine::Machine,
 };
 use tandem_raft_store::StoreError;
 use tandem_routing::name::CallerNumber;
@@ -54,10 +53,6 @@ pub(super) async fn drop_past_retries(store: &Store) -> Result<(), StoreError> {
         }
     }
     Ok(())
-}
-
-pub(crate) fn campaigns_of(machine: &Machine, tenant: TenantId) -> Vec<CampaignId> {
-    machine.campaigns().iter().filter(|row| row.tenant == tenant).map(|row| row.id).collect()
 }
 
 /// True if one of these campaigns has a lead with this number, or any has had an attempt.

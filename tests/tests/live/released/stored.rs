@@ -49,6 +49,7 @@ const EMPTY: [&str; 24] = [
     "TokenCreator",
     "AgentGaps",
     "Charges",
+    "PartialRefusal",
 ];
 
 /// `cluster inspect` finds what the released program found, its digest included, and each table has as many rows.

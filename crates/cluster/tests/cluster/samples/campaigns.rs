@@ -8,6 +8,7 @@ use tandem_cluster::{
         attempt::{Attempt, AttemptId, AttemptResult, Call, Cover, Stage},
         changes::{Change, LeadChange, LeadChanges, Standing},
         lead::{Lead, LeadId, NumberSet, Place, Progress, RetryPlace},
+        partial::PartialRefusal,
         stored::{Person, Record, Stored, Try},
     },
     command::{Command, LegFact, Rejection},
@@ -182,6 +183,17 @@ fn changes_of_leads_keep_their_encoding() {
         Stored::refusal(GROUP, tenant, &number()),
     ];
     keep(&mut samples, "key", keys);
+}
+
+// Goal: the same for a refusal that waits for its person's other numbers.
+#[test]
+fn partial_refusals_keep_their_encoding() {
+    let (tenant, refused, others) = (TENANT, vec![number()], Vec::new());
+    let command = Command::from(CampaignCommand::CompleteRefusals { tenant, refused, others });
+    assert_eq!(command.since(), 30);
+    let mut samples = Samples::read("partial-refusals-since-30.hex");
+    keep(&mut samples, "command", [command]);
+    keep(&mut samples, "row", [PartialRefusal { tenant, number: number() }]);
 }
 
 // Goal: the same for the rows of the state, and for the keys and values of the history.

@@ -1,4 +1,4 @@
-//! The leader's dialling, as `node/src/duties/dialler.rs` does it, and the disk that it reads.
+//! The leader's dialling, as `node/src/duties/dialler.rs` and `refusals.rs` do it, and the disk that it reads.
 
 pub mod judge;
 mod refusals;
@@ -13,6 +13,7 @@ use tandem_cluster::{
         changes::LeadChange,
         dialler::{Dialler, ROUND, Staff, Surroundings},
         lead::{Lead, LeadId},
+        partial::Lookup,
         reading::{Disk as _, Found, Snapshot},
         stored::{Record, Stored},
     },
@@ -175,6 +176,10 @@ impl Dialling {
         now: ClusterTime,
         registers: &super::calling::Judge,
     ) -> Option<Command> {
+        if let Some(lookup) = Lookup::next(machine) {
+            let Ok(command) = lookup.read(&self.disk);
+            return Some(command.into());
+        }
         let agents: Vec<_> = machine.queue().agents().iter().map(|row| row.id).collect();
         let agents = agents.repeat(if self.is_reckless { 4 } else { 1 });
         let staff: Staff =
