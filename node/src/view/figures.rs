@@ -33,8 +33,7 @@ impl History for OnDisk {
         utc_ms: Range<u64>,
         each: EachRow<'_>,
     ) -> Result<(), ReportError> {
-        let [from, to] = figures::keys(subject, grain, utc_ms);
-        self.0.history_scan((&from, &to), Order::Rising, each).map_err(unavailable)
+        figures::scan(&self.0, subject, grain, utc_ms, each).map_err(unavailable)
     }
 
     fn first_period(

@@ -3,7 +3,7 @@
 //! The sides divide the time as far as they can: a copy counts from its beginning, and the cluster leaves out what it knows to
 //! be the site's. But the cluster counts an agent whose phone it has too, and the site cannot learn of that. So the site sends
 //! each agent's quarter of an hour as a whole, and the cluster drops the idle time for which that quarter has no room left.
-//! The site's idle time goes first. The cluster's own follows while the quarter runs, because the history can only be added to.
+//! The site's idle time goes first. The cluster's own follows, by a correction if the quarter is in the history already.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use tandem_routing::{
 
 use super::{Figure, Past, Sums, TimeGap};
 use crate::{
-    figures::{block::BreakSums, teams::Member},
+    figures::{block::BreakSums, corrections::Correction, teams::Member},
     ids::{AgentId, SiteId, TenantId},
     machine::Machine,
     rows::rows,
@@ -205,9 +205,18 @@ impl Machine {
     pub(super) fn take_worked(&mut self, site: SiteId, worked: &Worked) {
         let mut figures = Vec::new();
         let mut sites = BTreeMap::<Name, SiteInterval>::new();
+        let mut corrections = Vec::new();
+        let later = self.open_quarter().filter(|open| worked.quarter < open.begins);
+        let past = later.map(|open| self.interval_of_past(worked.quarter, open).0);
         for mut agent in worked.agents.iter().cloned() {
             let rest = agent.drop_idle_time(self.excess_ms(site, worked, &agent).unwrap_or(0));
-            self.drop_own_idle_time(worked.quarter, &agent, rest);
+            if rest > Millis(0) {
+                if let Some(start) = past {
+                    corrections.extend(self.drop_past_idle_time(start, &agent, rest));
+                } else {
+                    self.drop_running_idle_time(&agent, rest);
+                }
+            }
             let AgentWorked { tenant, member, site, sums, breaks, .. } = agent;
             let AgentInterval { talk, wrap_up, ringing, available, not_ready, .. } = sums;
             let times = SiteInterval {
@@ -229,18 +238,41 @@ impl Machine {
         for (name, times) in sites {
             figures.push(Figure::new(TenantId::CLUSTER, &name, Sums::Site(times)));
         }
+        if let Some(start) = past {
+            self.write_corrections(worked.quarter, start, &corrections);
+        }
+        // This comes last, because it tells the nodes to add the quarter's day up again.
         self.take_figures(site, Some(worked.quarter), &figures);
     }
 
-    /// Makes room for an agent's work at the site, if its quarter still runs.
-    fn drop_own_idle_time(&mut self, quarter: UtcMillis, agent: &AgentWorked, excess: Millis) {
-        if excess > Millis(0)
-            && self.open_quarter().is_some_and(|open| open.begins == quarter)
-            && let Some(id) = self.agent_of_member(agent.tenant, &agent.member).map(|row| row.id)
-        {
-            let own = self.not_yet_noted(id, self.queue.interval(), self.now());
-            self.queue.take_idle_time_back(id, excess, &own);
+    /// Makes room for an agent's work at the site in the running quarter. Only their present team's time gives way.
+    fn drop_running_idle_time(&mut self, agent: &AgentWorked, excess: Millis) {
+        if let Some(id) = self.agent_of_member(agent.tenant, &agent.member).map(|row| row.id) {
+            let start = self.queue.interval();
+            let own = self.not_yet_noted(id, start, self.now());
+            self.queue.take_idle_time_back(id, start, excess, &own);
         }
+    }
+
+    /// Makes that room in an interval that is over. Returns what the history must take off too.
+    fn drop_past_idle_time(
+        &mut self,
+        start: ClusterTime,
+        agent: &AgentWorked,
+        excess: Millis,
+    ) -> Option<Correction> {
+        let row = self.agent_of_member(agent.tenant, &agent.member)?;
+        let id = row.id;
+        let site = self.queue.sites().get(&row.site).map(|site| site.name.clone());
+        let own = self.done_in(id, start, self.queue.interval_end(start));
+        let taken = self.queue.take_idle_time_back(id, start, excess, &own);
+        Some(Correction {
+            tenant: agent.tenant,
+            member: agent.member.clone(),
+            site,
+            available: taken.available,
+            not_ready: taken.not_ready,
+        })
     }
 
     /// By how much both sides' times of an agent exceed their quarter. `None` if the cluster has no figures to compare.

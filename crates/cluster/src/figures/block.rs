@@ -67,15 +67,17 @@ pub enum Grain {
     Quarter = 0,
     Hour = 1,
     Day = 2,
+    /// What is to be taken off a quarter ([`super::corrections`]).
+    Correction = 3,
 }
 
 impl Grain {
-    pub const ALL: [Self; 3] = [Self::Quarter, Self::Hour, Self::Day];
+    pub const ALL: [Self; 4] = [Self::Quarter, Self::Hour, Self::Day, Self::Correction];
 
     #[must_use]
     pub const fn ms(self) -> u64 {
         match self {
-            Self::Quarter => INTERVAL_MS,
+            Self::Quarter | Self::Correction => INTERVAL_MS,
             Self::Hour => 3_600_000,
             Self::Day => 86_400_000,
         }
@@ -221,6 +223,27 @@ pub fn read<T: Sums>(
         }
     }
     Ok(())
+}
+
+/// A copy of a block in which each entry is changed. It leaves out the entries of which nothing is left.
+pub(super) fn changed<T: Sums + Clone>(
+    block: &[u8],
+    mut change: impl FnMut(TenantId, &str, &mut T),
+) -> Result<Vec<u8>, Unreadable> {
+    let mut copy = head(closed_at(block).ok_or(Unreadable)?);
+    let (mut plain, mut packed) = (Vec::new(), Vec::new());
+    let add = |tenant: TenantId, name: &str, sums: &T| {
+        let mut sums = sums.clone();
+        change(tenant, name, &mut sums);
+        if sums != T::default() {
+            plain.clear();
+            append(&sums, &mut plain);
+            pack(&plain, &mut packed);
+            append(&(tenant, name, &packed), &mut copy);
+        }
+    };
+    read(block, |_, _| true, add)?;
+    Ok(copy)
 }
 
 /// Each eight bytes become a byte that says which of them are not zero, and those.

@@ -6,6 +6,7 @@
 
 pub mod bills;
 pub mod block;
+pub mod corrections;
 pub mod refusals;
 pub mod teams;
 

@@ -171,10 +171,16 @@ impl State {
         self.keep_counted(tenant.map(|tenant| AgentInterval { start, agent, tenant, ..*sums }));
     }
 
-    /// Takes up to `excess` off an agent's idle time in the running interval, because they have worked at another side
-    /// meanwhile. `own` is the part of their figures that belongs to their present team, and only that is changed.
-    pub fn take_idle_time_back(&mut self, id: AgentId, excess: Millis, own: &AgentInterval) {
-        let Some(agent) = self.agents.get(&id) else { return };
+    /// Takes up to `excess` off an agent's idle time in an interval, because they have worked at another side meanwhile.
+    /// `own` is the part of their figures that may be changed. Returns what was taken.
+    pub fn take_idle_time_back(
+        &mut self,
+        id: AgentId,
+        start: ClusterTime,
+        excess: Millis,
+        own: &AgentInterval,
+    ) -> AgentInterval {
+        let Some(agent) = self.agents.get(&id) else { return AgentInterval::default() };
         let now = self.counters.now;
         let is_on_break = matches!(agent.work, WorkState::NotReady(_) | WorkState::Paused { .. });
         if is_on_break || agent.work == WorkState::Ready {
@@ -183,18 +189,19 @@ impl State {
         // Their present state is the likeliest to have run beside that work, so it goes first.
         let of_breaks =
             if is_on_break { excess } else { Millis(excess.0.saturating_sub(own.available.0)) };
-        let not_ready = self.take_breaks_back(id, of_breaks.min(own.not_ready));
+        let most = of_breaks.min(own.not_ready);
+        // The breaks of an interval that is over are read only from the history.
+        let not_ready =
+            if start == self.interval() { self.take_breaks_back(id, most) } else { most };
         let available = Millis(excess.0 - not_ready.0).min(own.available);
-        self.subtract_idle_time(
-            id,
-            AgentInterval { available, not_ready, ..AgentInterval::default() },
-        );
+        let idle = AgentInterval { available, not_ready, ..AgentInterval::default() };
+        self.subtract_idle_time(id, start, idle);
+        idle
     }
 
-    /// Subtracts from what is counted of an agent and their site in the running interval.
-    fn subtract_idle_time(&mut self, id: AgentId, mut idle: AgentInterval) {
+    /// Subtracts from what is counted of an agent and their site in an interval.
+    fn subtract_idle_time(&mut self, id: AgentId, start: ClusterTime, mut idle: AgentInterval) {
         let Some(agent) = self.agents.get(&id) else { return };
-        let start = self.interval();
         let is_counting = agent.counted.start == start;
         self.site_intervals.update(&(start, agent.site), |row| {
             row.available.0 = row.available.0.saturating_sub(idle.available.0);

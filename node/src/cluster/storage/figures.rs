@@ -7,8 +7,10 @@ use std::{collections::BTreeMap, ops::ControlFlow, ops::Range};
 use tandem_cluster::{
     figures::{
         block::{self, Grain, Place, Subject, Sums},
+        corrections,
         refusals::{SiteSums, Tally},
     },
+    history::read::Reader,
     ids::{Ordinal, TenantId},
     outgoing::OutgoingSums,
 };
@@ -18,7 +20,7 @@ use tandem_routing::{
     time::{ClusterTime, UtcMillis},
 };
 
-use super::{GROUP, Store, first_in, history, read_aside};
+use super::{GROUP, OnDisk, Store, first_in, history, read_aside};
 
 /// Days for which agents' figures are kept by quarters of an hour.
 /// At the limit: their hours stay.
@@ -63,6 +65,17 @@ pub(crate) fn keys(subject: Subject, grain: Grain, utc_ms: Range<u64>) -> [Vec<u
     [utc_ms.start, utc_ms.end].map(|at| Place::first(subject, grain, UtcMillis(at)).key(GROUP))
 }
 
+/// Lends out the blocks of the periods that begin in this time, as merges have corrected them.
+pub(crate) fn scan(
+    store: &Store,
+    subject: Subject,
+    grain: Grain,
+    utc_ms: Range<u64>,
+    reader: Reader<'_>,
+) -> Result<(), StoreError> {
+    corrections::scan(&OnDisk(store), GROUP, (subject, grain), utc_ms, reader)
+}
+
 /// When the first period in this time begins that has figures.
 pub(crate) fn first_period(
     store: &Store,
@@ -96,6 +109,12 @@ fn has_quarter(
         if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     })?;
     Ok(is_found)
+}
+
+/// True when figures were added to a quarter of this day, or taken off one, after it was over.
+fn has_changed_later(store: &Store, subject: Subject, day: u64) -> Result<bool, StoreError> {
+    Ok(has_quarter(store, subject, day, Written::Later)?
+        || first_period(store, subject, Grain::Correction, day..day + DAY_MS)?.is_some())
 }
 
 /// True for a day whose quarters are deleted, so that only its hours and its sums are whole. What a merge has added to it
@@ -200,7 +219,7 @@ fn next_day(
     let is_due = is_yesterday
         || first_period(store, subject, Grain::Day, day..day + 1)?.is_none()
         || late_from < day + DAY_MS
-            && has_quarter(store, subject, day, Written::Later)?
+            && has_changed_later(store, subject, day)?
             && !has_only_hours(store, subject, day, utc_ms.end)?;
     let rows = match subject {
         _ if !is_due => Vec::new(),
@@ -219,9 +238,8 @@ fn add_up<T: Sums>(store: &Store, subject: Subject, day: u64) -> Result<Vec<Row>
         (Vec::new(), Totals::<T>::new(), ClusterTime(0), true);
     let hour_ms = Grain::Hour.ms();
     for hour in (0..DAY_MS / hour_ms).map(|hour| day + hour * hour_ms) {
-        let ([from, to], mut of_hour) =
-            (keys(subject, Grain::Quarter, hour..hour + hour_ms), Totals::<T>::new());
-        store.history_scan((&from, &to), Order::Rising, |_, block| {
+        let mut of_hour = Totals::<T>::new();
+        scan(store, subject, Grain::Quarter, hour..hour + hour_ms, &mut |_, block| {
             closed = closed.max(block::closed_at(block).unwrap_or_default());
             let read = block::read(
                 block,

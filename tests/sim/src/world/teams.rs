@@ -1,15 +1,21 @@
 //! Judges the events of alerts, and the figures of breaks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
 use tandem_cluster::{
     alerts::Level,
     feed::{FeedRow, What},
-    figures::block::{self, BreakSums, Grain, Place, Subject, Sums},
+    figures::{
+        block::{self, BreakSums, Grain, Subject, Sums},
+        corrections,
+    },
     history::shelves::Shelf,
     machine::{Applied, Machine},
 };
-use tandem_routing::{entity::AgentInterval, time::UtcMillis};
+use tandem_routing::entity::AgentInterval;
 
 use super::log::GROUP;
 
@@ -78,24 +84,27 @@ impl Judge {
         subject: Subject,
         of: impl for<'a> Fn(&'a str, &T) -> (&'a str, u64),
     ) -> BTreeMap<String, u64> {
-        let [from, to] =
-            [0, u64::MAX].map(|at| Place::first(subject, Grain::Quarter, UtcMillis(at)).key(GROUP));
         let (place, open) = machine.open_blocks(subject, machine.now()).expect("the clock is set");
         // A corrected clock may have returned to a stored interval. Its open blocks then replace the stored ones, as in reports.
         let open_key = place.key(GROUP);
         let mut times = BTreeMap::<String, u64>::new();
-        for block in self
-            .blocks
-            .range(from..to)
-            .filter(|(key, _)| !key.starts_with(&open_key))
-            .map(|(_, block)| block)
-            .chain(open.iter().map(|(_, block)| block))
-        {
+        let mut count = |block: &[u8]| {
             let add = |_, name: &str, sums: &T| {
                 let (member, time_ms) = of(name, sums);
                 *times.entry(member.to_owned()).or_default() += time_ms;
             };
             block::read(block, |_, _| true, add).expect("this run has written the block");
+        };
+        let quarters = (subject, Grain::Quarter);
+        let Ok(()) =
+            corrections::scan(&self.blocks, GROUP, quarters, 0..u64::MAX, &mut |key, block| {
+                if !key.starts_with(&open_key) {
+                    count(block);
+                }
+                ControlFlow::Continue(())
+            });
+        for (_, block) in &open {
+            count(block);
         }
         times.retain(|_, time_ms| *time_ms > 0);
         times

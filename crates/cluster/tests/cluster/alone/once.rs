@@ -1,12 +1,15 @@
 //! The merge counts each call and each second once, although both sides have had them.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::ControlFlow};
 
 use tandem_cluster::{
     alone::Start,
     calls::conversation::{AgentRequest, Target},
     command::{Command, LegEnd, LegFact},
-    figures::block::{self, BreakSums, Subject, Sums},
+    figures::{
+        block::{self, BreakSums, Grain, Subject, Sums},
+        corrections,
+    },
     history::{HistoryCommand, outcome::Outcome},
     ids::{LegId, NodeId},
     limits::CHARGES_KEPT_MS,
@@ -29,7 +32,7 @@ use super::{
 };
 use crate::{
     callbacks::outbound_trunk,
-    common::{Sim, TENANT, answered, name},
+    common::{GROUP, Sim, TENANT, answered, keep, name},
 };
 
 /// The sums of the running quarter, by their names.
@@ -39,6 +42,24 @@ fn running<T: Sums>(side: &Machine, subject: Subject) -> BTreeMap<String, T> {
         let add = |_, name: &str, sums: &T| all.entry(name.into()).or_default().add(sums);
         block::read(&stored, |_, _| true, add).unwrap();
     }
+    all
+}
+
+/// The sums of the first quarter in the history, by their names.
+fn first_quarter<T: Sums>(sim: &Sim, subject: Subject) -> BTreeMap<String, T> {
+    let mut machine = Machine::new(GROUP);
+    let mut history = BTreeMap::new();
+    for (index, entry) in (1..).zip(&sim.log) {
+        keep(&mut history, &machine.apply(index, entry).unwrap().history);
+    }
+    let mut all = BTreeMap::<String, T>::new();
+    let quarters = (subject, Grain::Quarter);
+    let first = UTC.0..UTC.0 + INTERVAL_MS;
+    let Ok(()) = corrections::scan(&history, GROUP, quarters, first, &mut |_, stored| {
+        let add = |_, name: &str, sums: &T| all.entry(name.into()).or_default().add(sums);
+        block::read(stored, |_, _| true, add).unwrap();
+        ControlFlow::Continue(())
+    });
     all
 }
 
@@ -154,6 +175,38 @@ fn work_takes_the_place_of_idle_time() {
         assert_eq!((site.available, site.not_ready), (own.available, own.not_ready));
         let breaks = running::<BreakSums>(&sim.machine, Subject::Break);
         assert_eq!(breaks.values().map(|sums| sums.time.0).sum::<u64>(), own.not_ready.0);
+    }
+}
+
+// Goal: the same holds for a quarter that is over at the merge, in the history and in the state.
+#[test]
+fn work_takes_the_place_of_stored_idle_time() {
+    for is_on_break in [false, true] {
+        let mut sim = center();
+        log_out(&mut sim, &["amy", "bob"]);
+        let caller = sim.call(3);
+        sim.answer("cy").unwrap();
+        let mut lone = Lone::begin(&sim, 3);
+        let phone = sim.agent_leg("cy").unwrap().id;
+        hang_up(&mut sim, phone);
+        if is_on_break {
+            sim.queue(take_break()).unwrap();
+        }
+        hear_alone(&mut lone, caller);
+        pass_at_both(&mut sim, &mut lone, 20_000);
+        lone.hears_bye(caller);
+        pass_at_both(&mut sim, &mut lone, INTERVAL_MS);
+        come_back(lone, &mut sim);
+        let own = first_quarter::<AgentInterval>(&sim, Subject::Agent)["cy"];
+        assert_eq!(own.talk, Millis(20_000));
+        assert_eq!(own.available + own.not_ready, Millis(INTERVAL_MS - 20_000));
+        let site = &first_quarter::<SiteInterval>(&sim, Subject::Site)["nyc"];
+        assert_eq!((site.available, site.not_ready), (own.available, own.not_ready));
+        let breaks = first_quarter::<BreakSums>(&sim, Subject::Break);
+        assert_eq!(breaks.values().map(|sums| sums.time.0).sum::<u64>(), own.not_ready.0);
+        let intervals = sim.machine.queue().agent_intervals();
+        let kept = intervals.get(&(ClusterTime(0), cy(&sim.machine))).unwrap();
+        assert_eq!((kept.available, kept.not_ready), (own.available, own.not_ready));
     }
 }
 
