@@ -64,6 +64,11 @@ impl Machine {
         self.restored.get(&()).copied().unwrap_or_default()
     }
 
+    /// True when the state has the row of a restore or a recovery, which no release before 0.5.0 can load.
+    pub(crate) fn remembers_restore(&self) -> bool {
+        self.restored.get(&()).is_some()
+    }
+
     /// True while no credential works, no webhook gets events and no recording expires.
     #[must_use]
     pub fn awaits_confirmation(&self) -> bool {

@@ -35,6 +35,7 @@ use crate::{
     drills::{DrillCommand, Kind, Step},
     forms::FormCommand,
     history::HistoryCommand,
+    machine::Machine,
     outgoing::{OutgoingCommand, registers::RegisterCommand, running::RunningCommand},
     planning::{
         PlanningCommand,
@@ -376,6 +377,26 @@ impl Command {
         } else {
             Err(Rejection::VersionMustBeInForce { needs, in_force })
         }
+    }
+}
+
+impl Machine {
+    /// Refuses a command that some member of this cluster may not know.
+    ///
+    /// A restore can be confirmed under any version, because the version cannot rise while members are missing. Every
+    /// program that has loaded the row of a restore knows that command too.
+    ///
+    /// # Errors
+    /// [`Rejection::VersionMustBeInForce`].
+    pub fn check_version_of(&self, command: &Command) -> Result<(), Rejection> {
+        let confirms = matches!(
+            command.plain(),
+            Command::Recording(inner) if matches!(**inner, RecordingCommand::ConfirmRestore)
+        );
+        if confirms && self.remembers_restore() {
+            return Ok(());
+        }
+        command.check_version(self.header().machine_version)
     }
 }
 

@@ -386,31 +386,33 @@ fn fate_of_what_was_taken_away(backup: &Machine, later: Option<&Later>) -> Strin
         return "note: the revocations, erasures and legal holds of the old directory are carried over."
             .to_owned();
     };
-    let first = if backup.header().machine_version < SAFE_DEFAULTS_SINCE {
-        " This backup is of a release before 0.5.0, so finish the upgrade before that, if `tandem cluster status` says that \
-         it is held."
-    } else {
-        ""
-    };
+    let way_back = lost_way_back(backup);
     format!(
         "warning: {doubt}. Erasures of callers, legal holds and revocations that came after the backup must be repeated. \
          No token, password or PIN works, no webhook gets events, and no recording expires, until you have done so and run \
-         `tandem cluster confirm-restore`.{first}"
+         `tandem cluster confirm-restore`.{way_back}"
     )
 }
 
 /// Says what becomes of the revocations, erasures and legal holds that a surviving node has not heard of.
 fn fate_of_lost_decisions(state: &Machine) -> String {
-    let meanwhile = if state.has_safe_access() {
-        "Calls go on, but no token, password or PIN works, no webhook gets events, and no recording expires, until you run \
-         `tandem cluster confirm-restore`. Do that soon, because phones cannot register meanwhile."
-    } else {
-        "The upgrade to release 0.5.0 is not finished, so the cluster does not wait for that."
-    };
+    let way_back = lost_way_back(state);
     format!(
         "warning: if this node was cut off for a while, repeat the revocations, erasures and legal holds of that time: check \
-         `tandem token list` and `tandem user list`. {meanwhile}"
+         `tandem token list` and `tandem user list`. Calls go on, but no token, password or PIN works, no webhook gets \
+         events, and no recording expires, until you run `tandem cluster confirm-restore`. Do that soon, because phones \
+         cannot register meanwhile.{way_back}"
     )
+}
+
+/// Says that earlier releases cannot run a cluster that has waited for its confirmation, if they could run this state.
+fn lost_way_back(state: &Machine) -> &'static str {
+    if state.header().machine_version < SAFE_DEFAULTS_SINCE {
+        " No release before 0.5.0 can run the new cluster, even while its upgrade is held, so upgrade each host before it \
+         joins. To stay with an earlier release, run this command with that release."
+    } else {
+        ""
+    }
 }
 
 /// What came of it.

@@ -21,7 +21,7 @@ impl Machine {
     ) -> Outcome {
         let (node, epoch) = (envelope.node, envelope.epoch);
         let proposer = crate::calls::leg::Owner { node, epoch };
-        command.check_version(self.header().machine_version)?;
+        self.check_version_of(command)?;
         self.check_allowed_alone(command)?;
         self.check_removed_campaigns(command)?;
         self.note_for_attempt(proposer, command, envelope.age);

@@ -201,7 +201,8 @@ fn a_permission_comes_with_its_bounds() {
     assert!(restored.queue().widget(&name("100")).unwrap().keys.is_empty());
 }
 
-// Goal: the backup of an older release waits for its confirmation too, and a recovery leaves nothing that 0.4.0 cannot read.
+// Goal: the backup of an older release waits for its confirmation too. A restore that need not wait leaves nothing that
+// 0.4.0 cannot read.
 #[test]
 fn an_older_backup_waits_too() {
     let sim = Sim::of_version(LAST_RELEASED);
@@ -210,6 +211,26 @@ fn an_older_backup_waits_too() {
     assert!(refounded(blind).awaits_confirmation());
     told.note_restore(false);
     assert!(told.stored_rows().eq(sim.machine.stored_rows()));
+}
+
+// Goal: a cluster that is recovered under the last release's version can be confirmed while its other members are missing.
+// The command stays refused where that release may still run, and no other new command comes with it.
+#[test]
+fn a_recovery_is_confirmed_under_the_older_version() {
+    let mut sim = Sim::of_version(LAST_RELEASED);
+    let confirm = || Command::from(RecordingCommand::ConfirmRestore);
+    assert!(sim.machine.check_version_of(&confirm()).is_err());
+
+    let mut left = sim.reloaded();
+    left.note_restore(true);
+    sim = running(sim, left.refounded(ClusterId(2), &admission(1, "lon"), Calls::Live).unwrap());
+    assert!(sim.machine.awaits_confirmation());
+    assert!(sim.machine.check_version_of(&RecordingCommand::CountLostTime.into()).is_err());
+    for _ in 0..2 {
+        sim.propose(1, confirm()).unwrap();
+        assert!(!sim.machine.awaits_confirmation());
+    }
+    assert_eq!(sim.machine.header().machine_version, LAST_RELEASED);
 }
 
 // Goal: no new tenant gets the recordings of one from after the backup. With the old directory its id stays taken, and

@@ -218,11 +218,11 @@ impl Proposer {
         if command.check_version(0).is_ok() {
             return Ok(Ok(()));
         }
-        match self.inner.store.read(|replica, _| replica.0.header().machine_version) {
+        self.inner.store.read(|replica, _| match replica.0.header().machine_version {
             // This node has joined but has not read the log yet, so it does not know the version.
             0 => Err(ProposeError::NotRegistered),
-            in_force => Ok(command.check_version(in_force)),
-        }
+            _ => Ok(replica.0.check_version_of(command)),
+        })
     }
 
     fn enqueue(

@@ -47,11 +47,8 @@ pub fn refound(
     let gap = gap_record(&state.0, stopped.stage, cluster);
     let awaits_confirmation = match stopped.stage {
         IdentityStage::Backup => later.as_ref().is_none_or(|later| later.doubt().is_some()),
-        // The lost majority may have revoked credentials. Only machine version 30 can confirm, and an upgrade cannot be
-        // finished while members are missing, so under an older version the wait would lock out phones in live calls.
-        IdentityStage::Ready | IdentityStage::Preparing => {
-            state.0.has_safe_access() || state.0.awaits_confirmation()
-        }
+        // The lost majority may have revoked credentials.
+        IdentityStage::Ready | IdentityStage::Preparing => true,
     };
     if let Some(later) = &later {
         state.0.learn_calls(&later.state);
