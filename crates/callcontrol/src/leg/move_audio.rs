@@ -109,7 +109,8 @@ impl Core {
             OldSession::Lingers => {
                 // The new relay plays music at once, so a SIP peer who hears music would hear it twice.
                 let talks = matches!(source(leg, &leg.media.relay.id), Source::Peers(_));
-                let stays = talks || leg.is_in_browser();
+                // Two sessions that record one message would give the same numbers to different parts.
+                let stays = talks || leg.is_in_browser() && !leg.has_moved_message_from(&at.id);
                 let until = if stays { now.instant + OLD_SESSION_STAYS } else { now.instant };
                 self.remove_session_of(leg, at, Some(until));
             }

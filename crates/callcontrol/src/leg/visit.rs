@@ -110,6 +110,11 @@ impl VisitSide {
             .any(|it| matches!(it, VisitEvent::Key(_)))
     }
 
+    /// True while parts of a recording are in no report yet.
+    pub(super) fn has_waiting_parts(&self) -> bool {
+        self.waiting.iter().any(|(news, _)| matches!(news, VisitEvent::Recorded(_)))
+    }
+
     /// The digits that the log has counted, if we have them all.
     fn secrets(&self, view: &VisitView) -> Option<Secrets> {
         let digits = |(step, count): &(String, u8)| {
@@ -293,6 +298,12 @@ impl Leg {
         let from = self.media.relay.id.clone();
         self.visit.moved_message =
             speaking.map(|view| MovedMessage { serial: view.play.serial, from });
+    }
+
+    /// True when the caller has left a relay amid the message that they are still speaking.
+    pub(super) fn has_moved_message(&self) -> bool {
+        let moved = self.visit.moved_message.as_ref();
+        moved.is_some_and(|moved| self.has_moved_message_from(&moved.from))
     }
 
     /// True when the caller has left this relay amid the message that they are still speaking.

@@ -194,7 +194,17 @@ impl Core {
         if self.leaving.contains(&leg.media.relay.id)
             && let Some(next) = staying.and_then(|at| leg.line.spares.remove(at))
         {
+            if leg.line.is_in_use {
+                leg.carry_message_over();
+            }
             return self.use_line(now, leg, next);
+        }
+        // The next owner would not ask the former relay for its part of a message. Each part that the log takes changes the
+        // session, and the relay's reply leads here again.
+        let has_words_to_tell = leg.has_moved_message()
+            && (self.removals.awaits_first_answer(leg.id) || leg.visit.has_waiting_parts());
+        if has_words_to_tell {
+            return;
         }
         let is_settled = leg.takeover.is_none() && leg.media.asking.is_none() && leg.is_judged();
         if self.duty != Duty::Serving && is_settled && leg.view.is_some() && !leg.is_local() {

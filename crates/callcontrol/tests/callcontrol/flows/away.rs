@@ -18,6 +18,7 @@ use super::{CAROL, Calls, center};
 use crate::world::{
     World,
     agents::OUTSIDE,
+    center::NUMBER,
     checks::assert_talks,
     log::{TENANT, name},
     playing::SOUND_MS,
@@ -203,6 +204,36 @@ fn a_message_goes_on_through_a_planned_stop() {
         assert_eq!(world.heard(), "leave-a-message beep message-taken", "drains: {drains}");
         assert!(message_reaches_an_agent(&mut world).starts_with(&[1, 2, 3, 4, 5, 6, 7, 8, 9]));
         world.end();
+    }
+}
+
+// Goal: a widget's caller speaks on through a planned stop too. They hear no second greeting, and nothing is missing.
+#[test]
+fn a_message_from_a_browser_goes_on_through_a_planned_stop() {
+    let [whole_ms, drained_ms, stopped_ms] = ["stays", "drains", "stops"].map(|how| {
+        let mut world = center(r#"{"name": "message", "voicemail": "messages"}"#);
+        world.open_widget("vera", 1);
+        assert!(world.call_from_widget("vera", NUMBER));
+        world.run(4_000);
+        let leg = world.log.machine.visits().iter().next().unwrap().leg;
+        if how == "drains" {
+            let drain = ClusterCommand::SetDuty { node: NodeId(1), duty: DutySpec::Draining };
+            world.command(drain).unwrap();
+        } else if how == "stops" {
+            world.stop_relay(1, 300);
+        }
+        world.run(4_000);
+        let row = world.log.machine.legs().get(&leg).unwrap();
+        assert_eq!(row.line().unwrap().relay == name("r1"), how == "stays", "it {how}");
+        assert_eq!(row.owner.node == NodeId(1), how != "drains", "it {how}");
+        assert_eq!(world.sounds_of(leg), "leave-a-message beep", "it {how}");
+        assert!(world.hang_up_in_browser("vera"));
+        world.run(2_000);
+        assert!(message_reaches_an_agent(&mut world).starts_with(&[1, 2, 3, 4, 5, 6, 7, 8, 9]));
+        world.checks.visits.ended.last().unwrap().message.as_ref().unwrap().length_ms()
+    });
+    for moved_ms in [drained_ms, stopped_ms] {
+        assert!(moved_ms.abs_diff(whole_ms) < 200, "{moved_ms} of {whole_ms} ms");
     }
 }
 
