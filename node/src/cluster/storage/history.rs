@@ -7,7 +7,8 @@
 use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
 use tandem_cluster::{
-    history::gap::Gap,
+    feed::feed_key,
+    history::{erasure::Round, gap::Gap, shelves::Shelf},
     ids::{DiskId, NodeId, SiteId},
     machine::Machine,
 };
@@ -16,7 +17,11 @@ use tandem_raft_store::{Row, StoreError, StoreHandle};
 use tandem_routing::time::{ClusterTime, Millis};
 use tonic::Status;
 
-use super::named_rows::{NamedRows, Older};
+use super::{
+    GROUP,
+    named_rows::{EventChain, NamedRows, Older, replaces},
+    read_aside, row_at,
+};
 use crate::{
     cluster::{consensus::Core, replica::Replica, transport::Purpose},
     rpc::peer_client::PeerClient,
@@ -57,6 +62,8 @@ struct Wanted {
     begins: ClusterTime,
     /// From when on the rows are wanted that are kept for `history_days`.
     since: ClusterTime,
+    /// From when on this node keeps such rows.
+    kept_from: ClusterTime,
     older: Older,
 }
 
@@ -77,7 +84,7 @@ impl Wanted {
         } else {
             Older::OutcomesAndEnds
         };
-        Self { begins, since, older }
+        Self { begins, since, kept_from, older }
     }
 }
 
@@ -231,7 +238,9 @@ async fn pull(core: &Core, node: NodeId, wanted: Wanted) -> Result<Had, Status> 
         NamedRows::outcomes_of(replica.0.contests().iter().map(|row| row.contact))
     });
     pull_named(core, node, contested).await?;
+    let newest = core.store.read(|replica, _| replica.0.feed_head().index);
     let through = applied_index(core);
+    let mut events = EventChain::default();
     let mut after = bytes::Bytes::new();
     let mut had = Had::Everything;
     loop {
@@ -244,17 +253,91 @@ async fn pull(core: &Core, node: NodeId, wanted: Wanted) -> Result<Had, Status> 
         let reply = ask(core, node, message, PAGE_WITHIN).await?;
         let rows: Vec<Row> = reply.rows.into_iter().map(row_of).collect();
         let named = NamedRows::by_events(&rows, wanted.older);
+        events.add(&rows);
         import(core, rows).await?;
         pull_named(core, node, named).await?;
         if !reply.is_whole {
             had = Had::Part;
         }
         if reply.last.is_empty() {
-            return Ok(had);
+            break;
         }
         after = reply.last;
         tokio::time::sleep(PAUSE).await;
     }
+    if wanted.older == Older::Nothing
+        || is_before_gap(core, events.begins_behind(newest), wanted).await?
+    {
+        return Ok(had);
+    }
+    if lacks_earlier_erasure(core, node, wanted) {
+        // A node erases nothing while it has a gap, so two such nodes must not wait for each other.
+        return match had {
+            Had::Part => Ok(had),
+            Had::Everything => Err(Status::unavailable("it has yet to carry out an erasure")),
+        };
+    }
+    for shelf in wanted.older.shelves() {
+        pull_shelf(core, node, *shelf, wanted).await?;
+    }
+    Ok(had)
+}
+
+/// True when the events of this entry are known to be older than all that is wanted. Entry 0 stands for no events.
+async fn is_before_gap(core: &Core, entry: Option<u64>, wanted: Wanted) -> Result<bool, Status> {
+    let key = match entry {
+        None => return Ok(false),
+        Some(0) => return Ok(true),
+        Some(index) => feed_key(GROUP, index, 0),
+    };
+    let reading = read_aside(&core.store, move |store| {
+        row_at(store, &key, |value| Shelf::Events.time_of(value))
+    });
+    let time = reading.await.map_err(|error| Status::aborted(error.to_string()))?;
+    Ok(time.is_some_and(|time| time < wanted.since))
+}
+
+/// True when a peer may still have a caller whom this node has erased before its gap, and will not erase again.
+fn lacks_earlier_erasure(core: &Core, node: NodeId, wanted: Wanted) -> bool {
+    core.store.read(|replica, _| {
+        replica.0.erasures().iter().any(|erasure| {
+            erasure.round() == Round::Caller
+                && erasure.asked <= wanted.begins
+                && !erasure.done_at.contains(&node)
+        })
+    })
+}
+
+/// Reads a peer's whole shelf, and takes the rows that this node lacks or has in an earlier form.
+async fn pull_shelf(core: &Core, node: NodeId, shelf: Shelf, wanted: Wanted) -> Result<(), Status> {
+    let keys = shelf.keys(GROUP);
+    let mut after = bytes::Bytes::from(keys.start);
+    while !after.is_empty() && after[..] < keys.end[..] {
+        tokio::time::sleep(PAUSE).await;
+        let message = wire::HistoryRequest {
+            after,
+            since_ms: wanted.kept_from.0,
+            audit_since_ms: wanted.begins.0,
+            through: applied_index(core),
+        };
+        let reply = ask(core, node, message, PAGE_WITHIN).await?;
+        let page: Vec<Row> =
+            reply.rows.into_iter().map(row_of).filter(|(key, _)| shelf.has(key)).collect();
+        let comparing = read_aside(&core.store, move |store| {
+            let mut news = Vec::new();
+            for (key, theirs) in page {
+                let differs = row_at(store, &key, |own| Some(replaces(shelf, &theirs, own)))?;
+                if differs.unwrap_or(true) {
+                    news.push((key, theirs));
+                }
+            }
+            Ok(news)
+        });
+        let rows = comparing.await.map_err(|error| Status::aborted(error.to_string()))?;
+        import(core, rows).await?;
+        after = reply.last;
+    }
+    Ok(())
 }
 
 /// Fetches these rows whatever their times are.
@@ -334,8 +417,9 @@ mod tests {
         ] {
             let merged = merge.map(|(began, at)| ClusterTime(began)..=ClusterTime(at));
             let begins = ClusterTime(begins);
-            let wanted = Wanted::new(begins, ClusterTime(kept_from), merged.as_slice());
-            assert_eq!(wanted, Wanted { begins, since: ClusterTime(since), older });
+            let kept_from = ClusterTime(kept_from);
+            let wanted = Wanted::new(begins, kept_from, merged.as_slice());
+            assert_eq!(wanted, Wanted { begins, since: ClusterTime(since), kept_from, older });
         }
     }
 }

@@ -3,11 +3,13 @@
 //! A peer picks the rows of a gap by their times. But an outcome has the time at which its contact ended, and a merged row
 //! has the time at which the lone site wrote it. An event has the time of its entry, so the events of the gap name these
 //! rows. They are then fetched by their keys.
+//!
+//! A peer may have dropped some of those events for room. Then all rows of the shelves are compared with this node's.
 
 use std::collections::BTreeSet;
 
 use tandem_cluster::{
-    feed::{FeedRow, What},
+    feed::{FeedRow, RowHead, What, read_feed_key},
     history::shelves::Shelf,
     ids::ContactId,
 };
@@ -23,6 +25,62 @@ pub(super) enum Older {
     Outcomes,
     /// A lone site has merged, which also brings ended contacts and visits.
     OutcomesAndEnds,
+}
+
+impl Older {
+    /// The shelves that can have such rows.
+    pub(super) const fn shelves(self) -> &'static [Shelf] {
+        match self {
+            Self::Nothing => &[],
+            Self::Outcomes => &[Shelf::Outcomes],
+            Self::OutcomesAndEnds => &[Shelf::Contacts, Shelf::Visits, Shelf::Outcomes],
+        }
+    }
+}
+
+/// Tells whether the events that a peer sends follow each other. Each row names the last entry before it that has events.
+#[derive(Debug, Default)]
+pub(super) struct EventChain {
+    /// The entry that the first row names.
+    before: u64,
+    /// The entry of the last row.
+    last: Option<u64>,
+    has_hole: bool,
+}
+
+impl EventChain {
+    /// Takes the events among the rows of the next page.
+    pub(super) fn add(&mut self, rows: &[Row]) {
+        for (key, value) in rows {
+            let Some((index, _)) = read_feed_key(GROUP, key) else { continue };
+            let Some(head) = RowHead::read(value) else { continue };
+            match self.last.replace(index) {
+                None => self.before = head.previous,
+                Some(last) => self.has_hole |= last != index && last != head.previous,
+            }
+        }
+    }
+
+    /// The last entry with events that was not sent, or 0 if there is none. `None` when events are missing between the
+    /// first that was sent and the entry `newest`.
+    pub(super) fn begins_behind(&self, newest: u64) -> Option<u64> {
+        match self.last {
+            None => Some(newest),
+            Some(last) => (last >= newest && !self.has_hole).then_some(self.before),
+        }
+    }
+}
+
+/// True when a peer's row must take the place of this node's own.
+///
+/// An erasure changes a contact or a visit, but not its time. This node must make that change itself, because the number
+/// in its own row leads it to the caller's other rows and audio.
+pub(super) fn replaces(shelf: Shelf, theirs: &[u8], own: &[u8]) -> bool {
+    if shelf == Shelf::Outcomes {
+        theirs != own
+    } else {
+        shelf.time_of(theirs) != shelf.time_of(own)
+    }
 }
 
 /// The keys that are still to be asked for. A peer need not have a row for each.
@@ -93,7 +151,8 @@ fn shelves_written_with(what: &What, older: Older) -> &'static [Shelf] {
 #[cfg(test)]
 mod tests {
     use tandem_cluster::{
-        feed::{Record, RowHead, feed_key},
+        feed::{Record, feed_key},
+        history::outcome::Outcome,
         ids::{Ordinal, TenantId},
     };
     use tandem_routing::{
@@ -166,5 +225,50 @@ mod tests {
         let (rows, _) = fetch(NamedRows::by_events(&page, Older::OutcomesAndEnds));
         assert_eq!(rows, [row(Shelf::Contacts, 7), row(Shelf::Visits, 7)]);
         assert_eq!(fetch(NamedRows::by_events(&page, Older::Outcomes)).1, 0);
+    }
+
+    // Goal: events that a peer has dropped are noticed, whether they are the gap's first, its last, or between two pages.
+    #[test]
+    fn dropped_events_are_noticed() {
+        // Every tenth entry has events, in two rows.
+        let page = |index: u64| {
+            [0, 1].map(|position| {
+                let previous = index - 10;
+                let head =
+                    RowHead { first: 0, previous, time: ClusterTime(1), utc: None, count: 0 };
+                let stored = FeedRow { index, position, head, records: Vec::new() }.stored();
+                (feed_key(GROUP, index, position), stored)
+            })
+        };
+        for (sent, expected) in [
+            (&[10, 20, 30, 40][..], Some(0)),
+            (&[30, 40, 50], Some(20)),
+            (&[], Some(40)),
+            (&[10, 30, 40], None),
+            (&[10, 20, 30], None),
+        ] {
+            let mut chain = EventChain::default();
+            chain.add(&[row(Shelf::Contacts, 1)]);
+            for index in sent {
+                chain.add(&page(*index));
+            }
+            assert_eq!(chain.begins_behind(40), expected, "{sent:?}");
+        }
+    }
+
+    // Goal: an outcome that was changed in the gap replaces the earlier one, though it has the same time. A contact or a
+    // visit that differs in anything but its time is left to this node's erasures.
+    #[test]
+    fn only_news_replace_a_row() {
+        let [first, second] = ["first", "second"].map(|note| {
+            let note = note.to_owned();
+            Outcome { contact: contact(1), tenant: TenantId::DEFAULT, code: None, note }
+                .stored(ClusterTime(5))
+        });
+        assert!(replaces(Shelf::Outcomes, &second, &first));
+        assert!(!replaces(Shelf::Outcomes, &first, &first));
+        for shelf in [Shelf::Contacts, Shelf::Visits] {
+            assert!(!replaces(shelf, &[u8::MAX, 1], &[u8::MAX, 2]));
+        }
     }
 }
