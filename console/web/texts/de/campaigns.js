@@ -83,7 +83,7 @@ export const campaigns = {
   },
   region: "Land der Nummern",
   regionHint: "Für Nummern ohne +, etwa DE oder AT.",
-  remarked: "Hinzugefügt, mit Hinweis",
+  remarked: "Mit Hinweis",
   removeAbout:
     "Ihre Leads werden mit ihr gelöscht. Ihre Versuche bleiben erhalten und lassen sich auf der Kommandozeile exportieren.",
   reopenLead: "Erneut anrufen",

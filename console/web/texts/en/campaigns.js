@@ -80,7 +80,7 @@ export const campaigns = {
   },
   region: "Country of the numbers",
   regionHint: "For numbers without +, as GB or US.",
-  remarked: "Added, with a remark",
+  remarked: "With a remark",
   removeAbout: "Its leads are deleted with it. Its attempts are kept, and the command line can still export them.",
   reopenLead: "Call again",
   reserved: "Reserved for a campaign",

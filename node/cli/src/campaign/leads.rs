@@ -245,7 +245,7 @@ fn summary(reply: &api::LeadsReply, [opted_out, are, added]: [&str; 3]) -> Strin
     for (reason, count) in &reply.left_out {
         add(reason, format!("{count} left out as {reason}:"));
     }
-    add("", "taken with a remark:".to_owned());
+    add("", "with a remark:".to_owned());
     if reply.opted_out > 0 {
         lines.push(format!("{} earlier leads {opted_out}", reply.opted_out));
     }

@@ -138,9 +138,9 @@ pub(super) fn check_line_break(
 
 fn has_shifted_refusal(layout: &Layout, line: &Line) -> bool {
     let further = line.cells.len() - layout.width();
-    // The cell that was split may stand before a column or behind it.
+    // Each cell that was split may stand before a column or behind it.
     let refuses = |role: Role| {
-        let mut places = layout.of_role(role).flat_map(|(at, _)| [at, at + further]);
+        let mut places = layout.of_role(role).flat_map(|(at, _)| at..=at + further);
         places.any(|at| may_stop_calls(role, &line.cells[at]))
     };
     line.cells.iter().any(|text| Meaning::of_status(text).is_some())

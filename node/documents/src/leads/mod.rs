@@ -4,6 +4,7 @@ mod layout;
 mod letters;
 pub mod list;
 mod missed;
+mod notice;
 #[cfg(test)]
 mod tests;
 mod titles;
@@ -25,11 +26,12 @@ use self::{
     titles::Role,
     values::{Meaning, Named, Tally},
 };
-pub(crate) use self::{titles::is_deciding_title, values::is_deciding_word};
 pub use self::{
+    notice::{is_notice, notice_of},
     values::is_bare_no,
     zones::{check_zones, zone_named},
 };
+pub(crate) use self::{titles::is_deciding_title, values::is_deciding_word};
 use crate::{
     file_error::FileError,
     lines::{self, Line},
@@ -214,6 +216,23 @@ impl Marked {
         self.numbers.extend(lead.numbers.iter().filter_map(|number| last_digits(number)));
         self.people.extend(hash_of_person(lead));
     }
+
+    /// Why a row without a mark of its own is left out.
+    fn objection_to(&self, lead: &api::Lead) -> Option<(LeftOut, String)> {
+        if lead.has_opted_out || !lead.unclear_mark.is_empty() {
+            return None;
+        }
+        let mut ends = lead.numbers.iter().filter_map(|number| last_digits(number));
+        let shared = if ends.any(|end| self.numbers.contains(&end)) {
+            "the number"
+        } else if hash_of_person(lead).is_some_and(|hash| self.people.contains(&hash)) {
+            "the reference and the name"
+        } else {
+            return None;
+        };
+        let text = format!("has {shared} of a lead who is marked as not to be called");
+        Some((LeftOut::OptedOut, text))
+    }
 }
 
 /// A reference and a name together tell a person, whatever their numbers are.
@@ -242,6 +261,13 @@ pub struct Batch {
     pub leads: Vec<api::Lead>,
     /// These are refusals that go ahead of all leads. They come again in their places, so only that later reply counts.
     pub is_ahead: bool,
+}
+
+impl Batch {
+    fn push(&mut self, line: u64, lead: api::Lead) {
+        self.lines.push(line);
+        self.leads.push(lead);
+    }
 }
 
 /// A file of leads that is being read.
@@ -375,15 +401,24 @@ impl<R: Read> LeadFile<R> {
             if self.spelling.is_none() {
                 self.note_clues(&line);
             }
+            let number = line.number as u64;
             match self.lead(&line, report) {
-                Ok(lead) => {
-                    batch.lines.push(line.number as u64);
-                    batch.leads.push(lead);
-                }
-                Err((why, text)) => report.leave_out(line.number as u64, why, text),
+                Ok(lead) => self.admit(number, lead, &mut batch, report),
+                Err((why, text)) => report.leave_out(number, why, text),
             }
         }
         Ok(Some(batch))
+    }
+
+    /// Of a row that another one forbids, only the end of its consent is sent. Its earlier lead may have other numbers.
+    fn admit(&self, line: u64, lead: api::Lead, batch: &mut Batch, report: &mut Report) {
+        let Some((why, text)) = self.marked.objection_to(&lead) else {
+            return batch.push(line, lead);
+        };
+        report.leave_out(line, why, text);
+        if let Some(notice) = notice_of(&lead) {
+            batch.push(line, notice);
+        }
     }
 
     /// The refusals of the next batch that has any.
@@ -447,26 +482,15 @@ impl<R: Read> LeadFile<R> {
             let refusal = text.to_owned();
             return Ok(api::Lead { numbers, has_opted_out: true, refusal, ..person });
         }
+        let time_zone = layout.cell(line, Role::Zone);
+        let ends = self.consent_end(layout.cell(line, Role::ConsentEnds), time_zone);
         // An opt-out lasts and reaches all campaigns, so it is never guessed.
         if let Some((Meaning::Unreadable, unclear)) = mark {
-            return Ok(api::Lead { numbers, unclear_mark: unclear.to_owned(), ..person });
-        }
-        if numbers
-            .iter()
-            .filter_map(|number| last_digits(number))
-            .any(|end| self.marked.numbers.contains(&end))
-        {
-            return Err((
-                LeftOut::OptedOut,
-                "has the number of a lead who is marked as not to be called".to_owned(),
-            ));
-        }
-        if hash_of_person(&person).is_some_and(|hash| self.marked.people.contains(&hash)) {
-            return Err((
-                LeftOut::OptedOut,
-                "has the reference and the name of a lead who is marked as not to be called"
-                    .to_owned(),
-            ));
+            // Somebody may reopen the lead that this row closes, so the end of their consent counts too.
+            let has_none = matches!(consent, Some((Meaning::NoConsent, _)));
+            let consent_ends_utc_ms = if has_none { 1 } else { ends.unwrap_or(1) };
+            let unclear_mark = unclear.to_owned();
+            return Ok(api::Lead { numbers, unclear_mark, consent_ends_utc_ms, ..person });
         }
         match consent {
             Some((Meaning::Unknown, text)) => {
@@ -479,16 +503,14 @@ impl<R: Read> LeadFile<R> {
             }
             Some(_) | None => {}
         }
-        let time_zone = layout.cell(line, Role::Zone);
-        let consent_ends_utc_ms =
-            match self.consent_end(layout.cell(line, Role::ConsentEnds), time_zone) {
-                Ok(ends) => ends,
-                // The consent may have ended, so an earlier lead must not keep theirs.
-                Err(fault) => {
-                    report.remark(line.number as u64, fault);
-                    return Ok(api::Lead { numbers, consent_ends_utc_ms: 1, ..person });
-                }
-            };
+        let consent_ends_utc_ms = match ends {
+            Ok(ends) => ends,
+            // The consent may have ended, so an earlier lead must not keep theirs.
+            Err(fault) => {
+                report.remark(line.number as u64, fault);
+                return Ok(api::Lead { numbers, consent_ends_utc_ms: 1, ..person });
+            }
+        };
         let attribute = |(column, title): (usize, &str)| {
             let value = unguarded(cell(line, Some(column)));
             (!value.is_empty())

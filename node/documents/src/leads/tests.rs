@@ -520,6 +520,20 @@ fn an_unreadable_end_has_passed() {
     }
 }
 
+// Goal: the reader loses no end of a consent with a row that it leaves out, and such a row can become no lead.
+#[test]
+fn a_row_that_is_left_out_keeps_its_end() {
+    let file = b"Phone,DNC,Consent ends\n2025550143,,2100-01-01\n2025550143,yes,\n2025550144,ask Bob,2100-01-01\n";
+    let (leads, remarks) = read_with(file, &[]).unwrap();
+    let ends = utc_ms("2100-01-01T00:00Z".parse().unwrap());
+    assert!(leads.iter().map(|lead| lead.consent_ends_utc_ms).eq([ends, 0, ends]));
+    assert!(is_notice(&leads[0]) && zone_named(&leads[0].time_zone).is_err());
+    assert_eq!(remarks, ["2 opted-out"]);
+
+    let split_twice = "Phone,Name,Consent ends,Note\n2025550143,Roe, Bob,2100-01-01,one, two\n";
+    assert!(numbers(split_twice, &[]).unwrap_err().to_string().contains("may be a refusal"));
+}
+
 // Goal: 1.0 and 0.0 are a yes and a no, and no other number is.
 #[test]
 fn a_zero_fraction_does_not_matter() {

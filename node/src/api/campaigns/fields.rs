@@ -11,7 +11,7 @@ use tandem_routing::{name::CallerNumber, time::UtcMillis};
 use crate::{
     api::typed::drop_cards,
     file_error::{FileError, Needs, Question},
-    leads::{LeftOut, Report, as_unclear_mark, zone_named},
+    leads::{LeftOut, Report, as_its_consent, as_unclear_mark, is_notice, notice_of, zone_named},
     view::places::{self, Placing},
 };
 
@@ -28,6 +28,17 @@ pub(super) struct Numbered {
     pub(super) has_consent_ended: bool,
     /// Why it may not be called, as far as that is known. It may still say something about an earlier lead.
     pub(super) forbidden: Option<(LeftOut, String)>,
+    /// Only the end of its consent counts. It is never stored, so it may pass the limits of a lead.
+    pub(super) is_notice: bool,
+}
+
+/// Why a lead without a consent may not be called. `refusal` has the words of their row, if there are any.
+pub(super) fn without_consent(refusal: &str) -> (LeftOut, String) {
+    let text = match refusal {
+        "" => "has no consent, or it has ended".to_owned(),
+        words => as_its_consent(words),
+    };
+    (LeftOut::NoConsent, text)
 }
 
 /// Gives each foreign lead without a time zone that of their numbers, or leaves them out.
@@ -39,7 +50,7 @@ pub(super) fn with_zones(
     let now = Timestamp::now();
     // One remark for each zone leaves room for those about leads that are left out.
     let mut told = BTreeSet::new();
-    leads.retain_mut(|Numbered { place, lead, forbidden, .. }| {
+    leads.retain_mut(|Numbered { place, lead, forbidden, is_notice, .. }| {
         if lead.zone.is_some() || forbidden.is_some() {
             return true;
         }
@@ -59,7 +70,8 @@ pub(super) fn with_zones(
             Placing::Unclear => "is abroad, and its numbers do not tell the time there; give it a time zone, in the column \"zone\" of a file".to_owned(),
         };
         report.leave_out(*place, LeftOut::Unreadable, fault);
-        false
+        *is_notice = true;
+        lead.consent_ends.is_some()
     });
     leads
 }
@@ -76,6 +88,12 @@ pub(super) fn read_all(
         references.filter(|reference| !seen.insert(*reference)).cloned().collect();
     let now_utc_ms = Timestamp::now().as_millisecond().unsigned_abs();
     for (place, mut asked) in (1..).zip(asked) {
+        asked.shares_reference |= shared.contains(&asked.reference);
+        if is_notice(&asked) {
+            leads.push(read_notice(place, asked, reader, now_utc_ms));
+            continue;
+        }
+        let notice = notice_of(&asked);
         if refuses_cards {
             for cell in drop_cards(&mut asked) {
                 let why = "holds the number of a payment card and is not stored";
@@ -83,7 +101,7 @@ pub(super) fn read_all(
             }
         }
         let has_opted_out = asked.has_opted_out;
-        let shares_reference = asked.shares_reference || shared.contains(&asked.reference);
+        let shares_reference = asked.shares_reference;
         let refusal = std::mem::take(&mut asked.refusal);
         let mark = std::mem::take(&mut asked.unclear_mark);
         let forbidden = (!mark.is_empty()).then(|| (LeftOut::Unreadable, as_unclear_mark(&mark)));
@@ -117,6 +135,7 @@ pub(super) fn read_all(
         });
         let lead =
             zone.transpose().map_err(FileError::from).and_then(|zone| read(asked, zone, reader));
+        let has_fault = !matches!(lead, Ok((_, None)));
         match lead.or_else(|why| without_number.map(|lead| (lead, None)).ok_or(why)) {
             Ok((lead, fault)) => {
                 if let Some(fault) = fault {
@@ -134,8 +153,36 @@ pub(super) fn read_all(
             }
             Err(text) => report.leave_out(place, LeftOut::Unreadable, text),
         }
+        // Neither a fault nor a lost number may keep the end of the consent from an earlier lead.
+        if has_fault && let Some(notice) = notice {
+            leads.push(read_notice(place, notice, reader, now_utc_ms));
+        }
     }
     (leads, report)
+}
+
+/// Takes every number that a notice can mean, as for a refusal.
+fn read_notice(place: u64, mut asked: api::Lead, reader: &Reader, now_utc_ms: u64) -> Numbered {
+    asked.numbers.iter_mut().for_each(cut_behind_number);
+    complete_numbers(&mut asked.numbers, reader);
+    let readings = asked.numbers.iter().filter_map(|text| reader.read_whole(text).ok());
+    let numbers = readings.map(|reading| CallerNumber::new(reading.number.expose())).collect();
+    let lead = Lead {
+        numbers,
+        name: asked.name,
+        reference: asked.reference,
+        consent_ends: Some(UtcMillis(asked.consent_ends_utc_ms)),
+        ..Lead::default()
+    };
+    Numbered {
+        place,
+        lead,
+        shares_reference: asked.shares_reference,
+        has_consent_ended: asked.consent_ends_utc_ms <= now_utc_ms,
+        forbidden: Some(without_consent(&asked.refusal)),
+        is_notice: true,
+        ..Numbered::default()
+    }
 }
 
 /// An extension, a label or a spreadsheet's `.0` must not hide whom a refusal is about.
@@ -238,7 +285,7 @@ mod tests {
         assert_eq!(numbers_of(false), []);
     }
 
-    // Goal: a consent that has ended reaches its earlier lead whatever else is wrong with the row, and no other such row is read.
+    // Goal: the end of a consent reaches its earlier lead whatever else is wrong with the row, and no other such row is read.
     #[test]
     fn an_ended_consent_outlasts_other_faults() {
         let reader = Reader::of(Plan::of_region("GB").unwrap());
@@ -255,7 +302,35 @@ mod tests {
         };
         assert_eq!(ends_of(1_000), [Some(UtcMillis(1_000))]);
         assert!(ends_of(0).is_empty());
-        assert!(ends_of(u64::MAX).is_empty());
+        assert_eq!(ends_of(u64::MAX), [Some(UtcMillis(u64::MAX))]);
+    }
+
+    // Goal: a faulty row whose consent ends in the future is left out once, and goes on as a notice with its number.
+    #[test]
+    fn a_faulty_row_leaves_a_notice() {
+        let home = Plan::of_region("GB").unwrap();
+        let row = |number: &str| api::Lead {
+            numbers: vec![number.to_owned()],
+            consent_ends_utc_ms: u64::MAX,
+            ..api::Lead::default()
+        };
+        let (near, far) = ("+441632960104", "+61491570156");
+        let attributes = vec![api::LeadAttribute::default(); 1_000];
+        for (asked, number, left_out) in [
+            (api::Lead { time_zone: "GMT+1".to_owned(), ..row(near) }, near, 1),
+            (api::Lead { attributes, ..row(near) }, near, 1),
+            (row("+441632960104 x12"), near, 1),
+            (row(far), far, 1),
+            (notice_of(&row(near)).unwrap(), near, 0),
+        ] {
+            let (leads, mut report) = read_all(vec![asked], &Reader::of(home), true);
+            let leads = with_zones(leads, home, &mut report);
+            assert_eq!(leads.len(), 1);
+            assert!(leads[0].is_notice && !leads[0].has_consent_ended);
+            assert_eq!(leads[0].lead.numbers, [CallerNumber::new(number)]);
+            let reply = report.into_reply(crate::leads::Reading::default());
+            assert_eq!(reply.left_out.values().sum::<u64>(), left_out);
+        }
     }
 
     // Goal: what stands behind the number of somebody who refuses is cut off, and no digit of it is.

@@ -20,7 +20,8 @@ use tonic::Status;
 
 use super::{
     changes::{Changing, Work},
-    fields::{Numbered, read_all, with_zones},
+    consents::Shortened,
+    fields::{Numbered, read_all, with_zones, without_consent},
     sorting::{Fate, Matching, Outcome, Sorting},
 };
 use crate::{
@@ -33,7 +34,7 @@ use crate::{
     cluster::storage::{leads::OnDisk, registers},
     errors::reason,
     file_error::FileError,
-    leads::{Hints, LEADS_PER_REQUEST_MAX, LeadFile, LeftOut, Reading, Report, as_its_consent},
+    leads::{Hints, LEADS_PER_REQUEST_MAX, LeadFile, LeftOut, Reading, Report},
     planning::DateOrder,
     view::{View, paging::Look},
 };
@@ -174,7 +175,7 @@ impl Intake<'_> {
                     Sorting::new(snapshot, disk, matching, &planned).sort(&rows)
                 }
             };
-            let (snapshot, mut fates): (_, Vec<Fate>) = changing.read(sort).await?;
+            let (snapshot, (mut fates, shortened)) = changing.read(sort).await?;
             let work: Vec<Work> =
                 fates.iter_mut().map(|fate| std::mem::take(&mut fate.work)).collect();
             let done = match self.run {
@@ -185,8 +186,9 @@ impl Intake<'_> {
                     fates.len()
                 }
             };
-            for (row, fate) in rows.iter().zip(fates).take(done) {
-                tell(&mut report, row.place, fate);
+            for ((row, fate), shortened) in rows.iter().zip(fates).zip(shortened).take(done) {
+                tell(&mut report, row, fate);
+                tell_shortened(&mut report, row.place, shortened);
             }
             leads = rows[done..].to_vec();
         }
@@ -244,11 +246,7 @@ impl Intake<'_> {
                 } else if !has_consent(rules, lead, utc) {
                     *has_consent_ended =
                         lead.consent_ends.is_some_and(|ends| ends.0 <= utc.0 + rules.ring.0);
-                    let text = match refusal.as_str() {
-                        "" => "has no consent, or it has ended".to_owned(),
-                        words => as_its_consent(words),
-                    };
-                    *forbidden = Some((LeftOut::NoConsent, text));
+                    *forbidden = Some(without_consent(refusal));
                 } else if bans.len() == lead.numbers.len() {
                     *forbidden = Some((LeftOut::Barred, format!("may not be called: {}", bans[0])));
                 } else {
@@ -267,8 +265,21 @@ impl Intake<'_> {
     }
 }
 
-fn tell(report: &mut Report, place: u64, fate: Fate) {
+fn tell_shortened(report: &mut Report, place: u64, all: Vec<Shortened>) {
+    for shortened in all {
+        if matches!(shortened, Shortened::Stored(_)) {
+            report.count_corrected();
+        }
+        report.remark(place, shortened.text());
+    }
+}
+
+fn tell(report: &mut Report, row: &Numbered, fate: Fate) {
+    let place = row.place;
     match fate.outcome {
+        // The row that a notice stands for is counted by itself.
+        Outcome::LeftOut(_) if row.is_notice => return,
+        Outcome::Closes(_) if row.is_notice => report.count_closed(),
         Outcome::Added => report.count_added(1),
         Outcome::Corrected => report.count_corrected(),
         Outcome::LeftOut(why) => return report.leave_out(place, why, fate.text),

@@ -3,6 +3,7 @@
 mod attempts;
 mod changes;
 mod choice;
+mod consents;
 mod desk;
 mod fields;
 mod handover;

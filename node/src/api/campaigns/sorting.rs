@@ -16,6 +16,7 @@ use tandem_routing::{name::CallerNumber, time::UtcMillis};
 
 use super::{
     changes::Work,
+    consents::{Shortened, Shortening},
     fields::Numbered,
     handover::{self, Claim},
 };
@@ -42,7 +43,7 @@ impl Matching {
         if by_reference { Self::ByReference } else { Self::Confirmed }
     }
 
-    fn is_same_person(self, row: &Numbered, earlier: &Lead) -> bool {
+    pub(super) fn is_same_person(self, row: &Numbered, earlier: &Lead) -> bool {
         let new = &row.lead;
         let is_confirmed = new.numbers.iter().any(|number| earlier.numbers.contains(number))
             || !new.name.is_empty() && new.name.to_lowercase() == earlier.name.to_lowercase();
@@ -100,12 +101,16 @@ impl Earlier {
         Ok(earlier)
     }
 
-    fn holders(&self, row: &Numbered) -> impl Iterator<Item = LeadId> {
+    pub(super) fn lead(&self, id: LeadId) -> &Lead {
+        &self.leads[&id]
+    }
+
+    pub(super) fn holders(&self, row: &Numbered) -> impl Iterator<Item = LeadId> {
         row.lead.numbers.iter().filter_map(|number| self.by_number.get(number).copied())
     }
 
     /// The lead that a row is about by its reference.
-    fn same(&self, row: &Numbered, matching: Matching) -> Option<LeadId> {
+    pub(super) fn same(&self, row: &Numbered, matching: Matching) -> Option<LeadId> {
         let references = references_of(&row.lead);
         let named = references.iter().filter_map(|text| self.by_reference.get(text).copied());
         let mut candidates = self.holders(row).chain(named);
@@ -117,6 +122,7 @@ impl Earlier {
         let mut freed = BTreeMap::new();
         for (at, row) in rows.iter().enumerate() {
             if !row.shares_reference
+                && !row.is_notice
                 && !row.lead.numbers.is_empty()
                 && let Some(id) = self.same(row, matching)
             {
@@ -194,7 +200,11 @@ impl<'a> Sorting<'a> {
         Self { snapshot, disk, matching, planned }
     }
 
-    pub(super) fn sort(&self, rows: &[Numbered]) -> Result<Vec<Fate>, StoreError> {
+    /// The fate of each row, and whose consent it shortens.
+    pub(super) fn sort(
+        &self,
+        rows: &[Numbered],
+    ) -> Result<(Vec<Fate>, Vec<Vec<Shortened>>), StoreError> {
         let earlier = Earlier::read(self.disk, self.snapshot.campaign.id, rows)?;
         let freed = if self.snapshot.can_change {
             earlier.freed(rows, self.matching)
@@ -240,10 +250,19 @@ impl<'a> Sorting<'a> {
         for (id, at) in losing {
             close_unless_corrected(&found[&id], &mut fates[at]);
         }
-        Ok(fates)
+        let shortening = Shortening::new(&earlier, self.matching);
+        let shortened = if self.snapshot.can_change {
+            shortening.run(rows, &mut fates)
+        } else {
+            shortening.run_before_upgrade(rows, &mut fates)
+        };
+        Ok((fates, shortened))
     }
 
     fn meaning_of<'r>(&self, at: usize, row: &'r Numbered, seen: &mut Seen<'r>) -> Meaning {
+        if row.is_notice && !row.has_consent_ended {
+            return Meaning::Known(Fate::left_out(LeftOut::Unreadable, ""));
+        }
         let earlier = seen.earlier;
         let same = earlier.same(row, self.matching);
         let holder = earlier.holders(row).next();
@@ -283,14 +302,6 @@ impl<'a> Sorting<'a> {
             let text =
                 format!("cannot correct lead {own}, because lead {other} has its new number");
             return Meaning::Known(Fate::left_out(LeftOut::Double, &text));
-        }
-        if same.is_none()
-            && self.snapshot.can_change
-            && let Some(id) = other_holder
-            && let Some(to) = with_earlier_end(&earlier.leads[&id], &row.lead)
-            && seen.changed.insert(id)
-        {
-            return Meaning::Corrects(id, Box::new(to));
         }
         let is_taken =
             |number: &CallerNumber| seen.numbers.contains(number) || self.planned.contains(number);
@@ -406,14 +417,6 @@ fn news_about(id: LeadId, new: &Lead, earlier: &Earlier) -> Meaning {
     })
 }
 
-/// A number alone corrects no lead, but it is enough to shorten their consent.
-fn with_earlier_end(old: &Lead, new: &Lead) -> Option<Lead> {
-    let ends = new.consent_ends?;
-    old.consent_ends
-        .is_none_or(|before| ends < before)
-        .then(|| Lead { consent_ends: Some(ends), ..old.clone() })
-}
-
 /// What a newer row leaves empty stays, because a narrower export must not take a consent's end or a zone away.
 fn corrected(old: &Lead, new: &Lead) -> Lead {
     let newer = |new: &String, old: &String| if new.is_empty() { old } else { new }.clone();
@@ -511,6 +514,18 @@ mod tests {
         }
     }
 
+    impl Earlier {
+        pub(in crate::api::campaigns) fn of(leads: &[Lead]) -> Self {
+            let mut earlier = Self::default();
+            for (id, lead) in (0..).map(LeadId).zip(leads) {
+                earlier.by_number.extend(lead.numbers.iter().map(|number| (number.clone(), id)));
+                earlier.by_reference.insert(lead.reference.clone(), id);
+                earlier.leads.insert(id, lead.clone());
+            }
+            earlier
+        }
+    }
+
     // Goal: a reference alone lets no row take the place of another person, unless the user has said so.
     #[test]
     fn a_reference_needs_a_second_sign() {
@@ -596,7 +611,7 @@ mod tests {
         assert_eq!([freed_by(1), freed_by(2)], [1, 0]);
     }
 
-    // Goal: a consent that is given anew has its own end, and a number alone can only shorten one.
+    // Goal: a consent that is given anew has its own end.
     #[test]
     fn ends_of_consents() {
         let until =
@@ -606,11 +621,6 @@ mod tests {
         assert_eq!(
             corrected(&until(NO_CONSENT.0), &lead("1", "", "+441632960001")).consent_ends,
             Some(NO_CONSENT)
-        );
-        assert_eq!(with_earlier_end(&until(9), &until(5)), Some(until(5)));
-        assert_eq!(
-            [with_earlier_end(&until(5), &until(9)), with_earlier_end(&until(5), &anew)],
-            [None, None]
         );
     }
 
