@@ -6,7 +6,7 @@ use clap::Args;
 use jiff::{Timestamp, tz::TimeZone};
 use tandem_node::{
     api::IMPORT_BYTES_MAX,
-    leads::{Hints, LeadFile, LeftOut, REMARKS_MAX, Reading, Report},
+    leads::{Hints, LeadFile, LeftOut, Part, REMARKS_MAX, Reading, Report},
     planning::DateOrder,
     rpc::campaigns_client::CampaignsClient,
     saved,
@@ -174,7 +174,7 @@ impl Import {
                     output::say(&format!("the import has broken off after {} leads; repeat it, and those are left out as doubles", report.added()));
                 }
             })?;
-            if !batch.is_ahead {
+            if batch.part != Part::Refusals {
                 report.add(reply, &batch.lines);
             }
         }

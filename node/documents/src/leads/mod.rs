@@ -1,5 +1,6 @@
 //! Reads a campaign's leads from a spreadsheet as people save it (`docs/operating/leads.md`).
 
+mod ahead;
 mod layout;
 mod letters;
 pub mod list;
@@ -18,10 +19,11 @@ use std::{
     sync::Arc,
 };
 
-use jiff::tz::TimeZone;
+use jiff::{Timestamp, tz::TimeZone};
 use tandem_proto::api::v1 as api;
 
 use self::{
+    ahead::{Ahead, Ended},
     layout::Layout,
     titles::Role,
     values::{Meaning, Named, Tally},
@@ -198,8 +200,8 @@ pub struct Reading {
     /// That of the consents' ends.
     spelling: Option<Spelling>,
     marked: Arc<Marked>,
-    /// Some row opts a person out.
-    has_refusals: bool,
+    /// Some row may opt a person out, or end their consent.
+    may_stop_calls: bool,
 }
 
 /// The people whom the rows of a file mark as not to be called.
@@ -254,13 +256,24 @@ impl Reading {
     }
 }
 
+/// What a batch holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Part {
+    /// Refusals that go ahead of all leads. They come again in their places, so only that later reply counts.
+    Refusals,
+    /// Notices that go ahead of all leads. Their reply has only the earlier leads that they change, so it counts.
+    Notices,
+    /// Rows in their places.
+    #[default]
+    Rows,
+}
+
 /// Leads whose numbers are still as the file has them, each with its line.
 #[derive(Debug, Default)]
 pub struct Batch {
     pub lines: Vec<u64>,
     pub leads: Vec<api::Lead>,
-    /// These are refusals that go ahead of all leads. They come again in their places, so only that later reply counts.
-    pub is_ahead: bool,
+    pub part: Part,
 }
 
 impl Batch {
@@ -286,8 +299,10 @@ pub struct LeadFile<R> {
     tally: Tally,
     /// Those of the whole file. It is empty while the file is checked.
     marked: Arc<Marked>,
-    /// A second reader of the file, until it has given all refusals.
-    ahead: Option<Box<Self>>,
+    /// A second reader of the file, until it has given all that goes ahead.
+    ahead: Option<Box<Ahead<R>>>,
+    /// What that reader has found.
+    ended: Ended,
 }
 
 impl<R: Read> LeadFile<R> {
@@ -299,13 +314,15 @@ impl<R: Read> LeadFile<R> {
     where
         R: Clone,
     {
-        let ahead = if reading.has_refusals {
-            Some(Box::new(Self::begin(source.clone(), hints.clone(), reading.spelling)?))
+        let ahead = if reading.may_stop_calls {
+            let file = Self::begin(source.clone(), hints.clone(), reading.spelling)?;
+            Some(Box::new(Ahead::new(file)))
         } else {
             None
         };
         let file = Self::begin(source, hints, reading.spelling)?;
-        Ok(Self { marked: Arc::clone(&reading.marked), ahead, ..file })
+        let ended = Ended::at(utc_ms(Timestamp::now()));
+        Ok(Self { marked: Arc::clone(&reading.marked), ahead, ended, ..file })
     }
 
     /// Finds out what the columns are.
@@ -328,6 +345,7 @@ impl<R: Read> LeadFile<R> {
             tally: Tally::default(),
             marked: Arc::default(),
             ahead: None,
+            ended: Ended::default(),
         })
     }
 
@@ -339,10 +357,11 @@ impl<R: Read> LeadFile<R> {
         let mut file = Self::begin(source, hints, None)?;
         let (mut seen, mut shared) = (HashSet::new(), HashSet::new());
         let mut marked = Marked::default();
-        let mut has_refusals = false;
+        // The ends of consents cannot be read before the order of dates is known.
+        let mut may_stop_calls = file.layout.of_role(Role::ConsentEnds).next().is_some();
         while let Some(batch) = file.next_batch(&mut Report::default())? {
             for lead in &batch.leads {
-                has_refusals |= lead.has_opted_out;
+                may_stop_calls |= lead.has_opted_out || lead.consent_ends_utc_ms > 0;
                 if lead.has_opted_out || !lead.unclear_mark.is_empty() {
                     marked.add(lead);
                 }
@@ -356,7 +375,7 @@ impl<R: Read> LeadFile<R> {
         Ok(Reading {
             shared,
             marked: Arc::new(marked),
-            has_refusals,
+            may_stop_calls,
             spelling: Some(file.clues.spelling(file.hints.dates)?),
             notes: file.layout.notes(),
             columns: file.layout.file_columns(),
@@ -367,16 +386,17 @@ impl<R: Read> LeadFile<R> {
 
     /// The next leads, as many as one request takes; `None` at the end. Lines that give no lead are reported.
     ///
-    /// All refusals come first, so that nobody is called while the import runs, or after it has broken off. They come again in
-    /// their places, because only a node knows all spellings of a number, and may find that a row above was about that person.
+    /// All refusals come first, and so do the consents that have ended or soon will. Then none of these people is called while the
+    /// import runs, or after it has broken off. Their rows come again in their places, because only a node knows all spellings
+    /// of a number, and may find that a row above was about that person.
     ///
     /// # Errors
     /// Why the rest of the file cannot be read.
     pub fn next_batch(&mut self, report: &mut Report) -> Result<Option<Batch>, FileError> {
         if let Some(ahead) = &mut self.ahead
-            && let Some(refusals) = ahead.next_refusals()?
+            && let Some(batch) = ahead.next_batch(&mut self.ended)?
         {
-            return Ok(Some(refusals));
+            return Ok(Some(batch));
         }
         self.ahead = None;
         if self.unread.is_empty() {
@@ -412,26 +432,15 @@ impl<R: Read> LeadFile<R> {
 
     /// Of a row that another one forbids, only the end of its consent is sent. Its earlier lead may have other numbers.
     fn admit(&self, line: u64, lead: api::Lead, batch: &mut Batch, report: &mut Report) {
-        let Some((why, text)) = self.marked.objection_to(&lead) else {
+        let objection =
+            self.marked.objection_to(&lead).or_else(|| self.ended.objection_to(line, &lead));
+        let Some((why, text)) = objection else {
             return batch.push(line, lead);
         };
         report.leave_out(line, why, text);
         if let Some(notice) = notice_of(&lead) {
             batch.push(line, notice);
         }
-    }
-
-    /// The refusals of the next batch that has any.
-    fn next_refusals(&mut self) -> Result<Option<Batch>, FileError> {
-        while let Some(batch) = self.next_batch(&mut Report::default())? {
-            let rows = batch.lines.into_iter().zip(batch.leads);
-            let (lines, leads): (Vec<_>, Vec<_>) =
-                rows.filter(|(_, lead)| lead.has_opted_out).unzip();
-            if !leads.is_empty() {
-                return Ok(Some(Batch { lines, leads, is_ahead: true }));
-            }
-        }
-        Ok(None)
     }
 
     fn note_clues(&mut self, line: &Line) {

@@ -11,7 +11,7 @@ fn read_with(bytes: &[u8], columns: &[&str]) -> Result<(Vec<api::Lead>, Vec<Stri
     let (mut file, mut report, mut leads) =
         (LeadFile::open(bytes, hints, &reading)?, Report::default(), Vec::new());
     while let Some(batch) = file.next_batch(&mut report)? {
-        if !batch.is_ahead {
+        if batch.part == Part::Rows {
             leads.extend(batch.leads);
         }
     }
@@ -435,9 +435,10 @@ fn refusals_go_first() {
         (batches, report.into_reply(reading), has_second_reader)
     };
     let (sent, reply, _) = batches(",,+1 202 555 0143,yes\n7,ANN,,yes\n");
-    assert!(sent[0].is_ahead);
+    assert_eq!(sent[0].part, Part::Refusals);
     assert_eq!(sent[0].lines, [904, 905]);
-    let counted = sent.iter().filter(|batch| !batch.is_ahead).flat_map(|batch| &batch.lines);
+    let counted =
+        sent.iter().filter(|batch| batch.part == Part::Rows).flat_map(|batch| &batch.lines);
     assert!(counted.copied().eq(4..=905));
     assert!(reply.remarks.iter().map(|remark| remark.line).eq([2, 3]));
     assert_eq!(reply.left_out["opted-out"], 2);
@@ -445,6 +446,26 @@ fn refusals_go_first() {
     let (sent, _, has_second_reader) = batches("");
     assert!(!has_second_reader);
     assert_eq!(sent[0].lines[0], 2);
+}
+
+// Goal: a late consent that is missing, over or nearly over goes ahead as a notice, and no row above lets its person be called.
+#[test]
+fn ends_of_consents_go_first() {
+    let soon = (Timestamp::now() + jiff::SignedDuration::from_hours(48)).strftime("%Y-%m-%d");
+    let others = "2025550199,yes,2100-01-01\n".repeat(900);
+    let late = format!("2025550143,pending,\n2025550144,yes,2020-01-01\n2025550145,yes,{soon}\n");
+    let text =
+        format!("Phone,Consent,Consent ends\n2025550143,yes,\n{others}{late}2025550144,yes,\n");
+    let reading = LeadFile::check(text.as_bytes(), hints(&[], &[])).unwrap();
+    let mut file = LeadFile::open(text.as_bytes(), hints(&[], &[]), &reading).unwrap();
+    let mut report = Report::default();
+    let sent: Vec<Batch> = std::iter::from_fn(|| file.next_batch(&mut report).unwrap()).collect();
+    assert_eq!(sent[0].part, Part::Notices);
+    assert_eq!(sent[0].lines, [903, 904, 905]);
+    assert!(sent[0].leads.iter().all(is_notice));
+    assert!(sent[1..].iter().flat_map(|batch| &batch.lines).copied().eq(3..=906));
+    let remarks = report.into_reply(reading).remarks;
+    assert!(remarks.iter().map(|remark| (remark.line, &*remark.reason)).eq([(2, "no-consent")]));
 }
 
 // Goal: an import of a campaign's list gives the same leads, and none to call who has refused or has no consent.

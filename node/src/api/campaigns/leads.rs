@@ -34,7 +34,7 @@ use crate::{
     cluster::storage::{leads::OnDisk, registers},
     errors::reason,
     file_error::FileError,
-    leads::{Hints, LEADS_PER_REQUEST_MAX, LeadFile, LeftOut, Reading, Report},
+    leads::{Hints, LEADS_PER_REQUEST_MAX, LeadFile, LeftOut, Part, Reading, Report},
     planning::DateOrder,
     view::{View, paging::Look},
 };
@@ -116,9 +116,13 @@ impl Api {
             let Some(mut batch) = batch.map_err(|why| unreadable(why, report.added()))? else {
                 return Ok(report.into_reply(reading));
             };
+            // A plan stores nothing, so the rows in their places would count the same changes again.
+            if run == Run::Plan && batch.part != Part::Rows {
+                continue;
+            }
             reading.mark_shared_references(&mut batch.leads);
             let reply = intake.take(batch.leads).await?;
-            if !batch.is_ahead {
+            if batch.part != Part::Refusals {
                 report.add(reply, &batch.lines);
             }
         }
