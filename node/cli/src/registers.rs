@@ -161,6 +161,7 @@ impl Load {
                     "they would replace all {before} of its register; --add keeps those"
                 ));
             }
+            details.extend(rules.earlier.caveat().map(str::to_owned));
             let added = numbers.len() as u64;
             let plan =
                 import::Plan { understood, details, added, removed, ..import::Plan::default() };

@@ -46,6 +46,20 @@ impl Earlier {
         }
     }
 
+    /// What a plan must say beside its counts, because it does not compare the file with the register.
+    #[must_use]
+    pub const fn caveat(self) -> Option<&'static str> {
+        match self {
+            Self::Missing => None,
+            Self::Replaced => Some(
+                "a number that the register has already counts as both removed and added, and stays barred",
+            ),
+            Self::Kept => Some(
+                "a number that the register has already counts as added too, because each load keeps its own numbers",
+            ),
+        }
+    }
+
     /// Why a load of so many numbers must not run until somebody agrees: it would leave less than half of the register.
     #[must_use]
     pub fn doubt(self, list: &str, registered: u64, loaded: usize) -> Option<String> {
@@ -191,6 +205,14 @@ mod tests {
     use tandem_numbers::Plan;
 
     use super::*;
+
+    // Goal: a plan explains its counts whenever the list has a register.
+    #[test]
+    fn a_plan_explains_its_counts() {
+        assert_eq!(Earlier::of(0, true).caveat(), None);
+        assert!(Earlier::of(5, true).caveat().unwrap().contains("added too"));
+        assert!(Earlier::of(5, false).caveat().unwrap().contains("removed and added"));
+    }
 
     fn numbers(region: &str, bytes: &[u8], unreadable: Unreadable) -> Result<Vec<u64>, String> {
         let (reader, mut numbers) =

@@ -181,6 +181,7 @@ impl Api {
             ));
         }
         let earlier = rules.earlier;
+        notes.extend(earlier.caveat().map(str::to_owned));
         let file = asked.file.clone();
         let read = move || {
             let (text, mut numbers) = (saved.text(&file, IMPORT_BYTES_MAX)?, Vec::new());
