@@ -506,7 +506,7 @@ export interface ListCampaignsRequest { consistency: ("CONSISTENCY_LOCAL" | "CON
 export interface ListCampaignsReply { as_of?: AsOf; campaigns: Campaign[]; }
 export interface Campaign { name: string; description: string; queue: string; mode: string; state: string; notice: string; leads: number; fresh: number; waiting: number; previewed: number; ringing: number; talking: number; results: Record<string, number>; answered: number; abandoned: number; counted_since_utc_ms: number; abandoned_percent_max: number; allowance: number; answer_rate_ppm: number; mean_talk_ms: number; agents: number; automatic_agents: number; }
 export interface CampaignRequest { campaign: string; idempotency_key: string; tenant: string; }
-export interface Lead { numbers: string[]; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; attributes: LeadAttribute[]; has_opted_out: boolean; refusal: string; shares_reference: boolean; unclear_mark: string; }
+export interface Lead { numbers: string[]; name: string; reference: string; time_zone: string; consent_source: string; consent_ends_utc_ms: number; attributes: LeadAttribute[]; has_opted_out: boolean; refusal: string; shares_reference: boolean; unclear_mark: string; is_notice: boolean; }
 export interface LeadAttribute { title: string; value: string; }
 export interface AddLeadsRequest { campaign: string; leads: Lead[]; dial_region: string; tenant: string; by_reference: boolean; }
 export interface ImportLeadsRequest { campaign: string; file: string; dial_region: string; dates: string; columns: string[]; time_zone: string; tenant: string; encoding: string; sheet: string; values: string[]; by_reference: boolean; }

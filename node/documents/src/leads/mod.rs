@@ -29,7 +29,7 @@ use self::{
     values::{Meaning, Named, Tally},
 };
 pub use self::{
-    notice::{is_notice, notice_of},
+    notice::notice_of,
     values::is_bare_no,
     zones::{check_zones, zone_named},
 };
@@ -255,6 +255,10 @@ impl Reading {
         }
     }
 }
+
+/// The time zone of a row that must not become a lead. A node of 0.4.0 does not know the fields that say so, but it leaves out
+/// a row whose zone does not exist.
+const NO_ZONE: &str = "(this row is no lead)";
 
 /// What a batch holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -499,7 +503,14 @@ impl<R: Read> LeadFile<R> {
             let has_none = matches!(consent, Some((Meaning::NoConsent, _)));
             let consent_ends_utc_ms = if has_none { 1 } else { ends.unwrap_or(1) };
             let unclear_mark = unclear.to_owned();
-            return Ok(api::Lead { numbers, unclear_mark, consent_ends_utc_ms, ..person });
+            let time_zone = NO_ZONE.to_owned();
+            return Ok(api::Lead {
+                numbers,
+                time_zone,
+                unclear_mark,
+                consent_ends_utc_ms,
+                ..person
+            });
         }
         match consent {
             Some((Meaning::Unknown, text)) => {

@@ -2,8 +2,7 @@
 
 use tandem_proto::api::v1 as api;
 
-/// A notice has this as its time zone. No such zone exists, so a node that does not know notices adds none as a lead.
-const NOTICE_ZONE: &str = "(only the end of a consent)";
+use super::NO_ZONE;
 
 /// `None` if the row names no end, or opts its person out, which goes further.
 #[must_use]
@@ -15,12 +14,8 @@ pub fn notice_of(row: &api::Lead) -> Option<api::Lead> {
         shares_reference: row.shares_reference,
         consent_ends_utc_ms: row.consent_ends_utc_ms,
         refusal: row.refusal.clone(),
-        time_zone: NOTICE_ZONE.to_owned(),
+        time_zone: NO_ZONE.to_owned(),
+        is_notice: true,
         ..api::Lead::default()
     })
-}
-
-#[must_use]
-pub fn is_notice(row: &api::Lead) -> bool {
-    row.time_zone == NOTICE_ZONE && row.consent_ends_utc_ms > 0 && !row.has_opted_out
 }

@@ -462,7 +462,7 @@ fn ends_of_consents_go_first() {
     let sent: Vec<Batch> = std::iter::from_fn(|| file.next_batch(&mut report).unwrap()).collect();
     assert_eq!(sent[0].part, Part::Notices);
     assert_eq!(sent[0].lines, [903, 904, 905]);
-    assert!(sent[0].leads.iter().all(is_notice));
+    assert!(sent[0].leads.iter().all(|lead| lead.is_notice));
     assert!(sent[1..].iter().flat_map(|batch| &batch.lines).copied().eq(3..=906));
     let remarks = report.into_reply(reading).remarks;
     assert!(remarks.iter().map(|remark| (remark.line, &*remark.reason)).eq([(2, "no-consent")]));
@@ -548,7 +548,8 @@ fn a_row_that_is_left_out_keeps_its_end() {
     let (leads, remarks) = read_with(file, &[]).unwrap();
     let ends = utc_ms("2100-01-01T00:00Z".parse().unwrap());
     assert!(leads.iter().map(|lead| lead.consent_ends_utc_ms).eq([ends, 0, ends]));
-    assert!(is_notice(&leads[0]) && zone_named(&leads[0].time_zone).is_err());
+    assert!(leads[0].is_notice);
+    assert!([0, 2].iter().all(|at| zone_named(&leads[*at].time_zone).is_err()));
     assert_eq!(remarks, ["2 opted-out"]);
 
     let split_twice = "Phone,Name,Consent ends,Note\n2025550143,Roe, Bob,2100-01-01,one, two\n";

@@ -11,7 +11,7 @@ use tandem_routing::{name::CallerNumber, time::UtcMillis};
 use crate::{
     api::typed::drop_cards,
     file_error::{FileError, Needs, Question},
-    leads::{LeftOut, Report, as_its_consent, as_unclear_mark, is_notice, notice_of, zone_named},
+    leads::{LeftOut, Report, as_its_consent, as_unclear_mark, notice_of, zone_named},
     view::places::{self, Placing},
 };
 
@@ -89,7 +89,15 @@ pub(super) fn read_all(
     let now_utc_ms = Timestamp::now().as_millisecond().unsigned_abs();
     for (place, mut asked) in (1..).zip(asked) {
         asked.shares_reference |= shared.contains(&asked.reference);
-        if is_notice(&asked) {
+        if asked.is_notice && asked.consent_ends_utc_ms == 0 {
+            report.leave_out(
+                place,
+                LeftOut::Unreadable,
+                "is a notice without the end of a consent",
+            );
+            continue;
+        }
+        if asked.is_notice && !asked.has_opted_out {
             leads.push(read_notice(place, asked, reader, now_utc_ms));
             continue;
         }
