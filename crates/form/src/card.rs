@@ -8,11 +8,27 @@ const LAYOUTS: [&[usize]; 4] = [&[], &[4, 4, 4], &[4, 4, 4, 4], &[4, 6]];
 /// A month, a year of four digits and a security code.
 const BEHIND_DIGITS_MAX: usize = 10;
 
+// The words below are in the languages of the console and of the built-in prompts.
+
+/// Before a number, these words say that it is a card's.
+const CARD_WORDS: &str = "card cardnumber creditcard cc pan credit debit visa mastercard amex maestro diners discover jcb \
+    unionpay karte kartennummer kreditkarte kreditkartennummer tarjeta crédito débito карта карты карту картой";
+/// Behind a number, these words announce a card's expiry or security code.
+const EXPIRY_WORDS: &str =
+    "exp expiry expires expiration cvv cvc ablauf ablaufdatum caducidad caduca";
+/// Before a number, these words say that it is no card's.
+const ORDER_WORDS: &str = "order invoice tracking auftrag auftragsnummer bestellung bestellnummer rechnung \
+    rechnungsnummer pedido factura заказ заказа";
+/// These words may stand between a number and the word that names it.
+const FILLER_WORDS: &str = "number num no nr is nummer ist lautet número numero es номер";
+
 /// A run of digits.
 struct Group<'a> {
     /// The text since the run before.
     before: &'a str,
     digits: &'a str,
+    /// All the text behind it.
+    rest: &'a str,
 }
 
 impl Group<'_> {
@@ -37,7 +53,7 @@ impl Form {
         attributes.retain(|name, _| !has_card_number(name));
         let mut has_dropped = attributes.len() < count;
         for (name, value) in &mut attributes.0 {
-            if has_card_number(value) && !may_look_so(name) {
+            if has_card_number_under(name, value) && !may_look_so(name) {
                 // An empty value replaces what an earlier reply has said, which may no longer be true.
                 value.clear();
                 has_dropped = true;
@@ -48,11 +64,18 @@ impl Form {
 }
 
 /// True for a text that holds the number of a payment card: also in groups, between letters, behind another number, and
-/// with its expiry behind it.
+/// with its expiry behind it. A mistyped number counts if the text shows that a card is meant.
 #[must_use]
 pub fn has_card_number(text: &str) -> bool {
     let groups = groups_of(text);
     has_plain_card_number(text) || (0..groups.len()).any(|at| begins_card(&groups, at))
+}
+
+/// The same for the name and the value of a field or an attribute. The name may say whether a card is meant.
+#[must_use]
+pub fn has_card_number_under(name: &str, value: &str) -> bool {
+    // The colon keeps digits at the end of the name apart from those of the value.
+    has_card_number(&format!("{name}: {value}"))
 }
 
 /// True for a caller's digits that are a card's number but for the check digit. A mistyped card gives the right one away.
@@ -91,8 +114,8 @@ fn groups_of(text: &str) -> Vec<Group<'_>> {
     while let Some(start) = rest.find(|sign: char| sign.is_ascii_digit()) {
         let (before, run) = rest.split_at(start);
         let end = run.find(|sign: char| !sign.is_ascii_digit()).unwrap_or(run.len());
-        groups.push(Group { before, digits: &run[..end] });
         rest = &run[end..];
+        groups.push(Group { before, digits: &run[..end], rest });
     }
     groups
 }
@@ -114,8 +137,63 @@ fn begins_card(groups: &[Group<'_>], at: usize) -> bool {
         let digits: String = own.iter().map(|group| group.digits).collect();
         let mut cards =
             lengths.iter().filter_map(|length| card_of_length(digits.as_bytes(), *length));
-        fits && cards.any(has_check_digit)
+        let is_mistyped = || has_card_form(&digits) && is_meant_as_card(groups, at, own);
+        fits && (cards.any(has_check_digit) || is_mistyped())
     })
+}
+
+/// True when the text presents `own`, the groups from `at` on, as a card. Their form alone does not tell, because a
+/// third of all order numbers of 16 digits have it.
+fn is_meant_as_card(groups: &[Group<'_>], at: usize, own: &[Group<'_>]) -> bool {
+    let (Some(first), Some(last)) = (own.first(), own.last()) else { return false };
+    let behind = &groups[at + own.len()..];
+    let name = words_of(first.before).rfind(|word| !is_among(FILLER_WORDS, word));
+    let is_named = |words: &str| name.is_some_and(|name| is_among(words, name));
+    let next_word = words_of(behind.first().map_or(last.rest, |next| next.before)).next();
+    let has_expiry = match next_word {
+        Some(word) => is_among(EXPIRY_WORDS, word),
+        None => begins_with_expiry(behind),
+    };
+    let is_printed = stands_as_printed(groups[..at].last(), own, behind.first());
+    is_named(CARD_WORDS) || has_expiry || (is_printed && !is_named(ORDER_WORDS))
+}
+
+fn words_of(text: &str) -> impl DoubleEndedIterator<Item = &str> {
+    text.split(|sign: char| !sign.is_alphabetic()).filter(|word| !word.is_empty())
+}
+
+fn is_among(words: &str, word: &str) -> bool {
+    let word = word.to_lowercase();
+    words.split(' ').any(|known| known == word)
+}
+
+/// True for a month and a year, such as `12/28` or `12/2028`, that are not the beginning of a whole date.
+fn begins_with_expiry(groups: &[Group<'_>]) -> bool {
+    let [month, year, others @ ..] = groups else { return false };
+    matches!(month.digits.as_bytes(), [b'0', b'1'..=b'9'] | [b'1', b'0'..=b'2'])
+        && year.before.trim() == "/"
+        && matches!(year.digits.as_bytes(), [b'2'..=b'4', _] | [b'2', b'0', _, _])
+        && others.first().is_none_or(|next| next.before != "/")
+}
+
+/// True for groups that are all parted alike, unlike two telephone numbers, and are no part of a longer number in blocks
+/// or of an identifier such as a UUID.
+fn stands_as_printed(
+    previous: Option<&Group<'_>>,
+    own: &[Group<'_>],
+    next: Option<&Group<'_>>,
+) -> bool {
+    let [first, second, others @ ..] = own else { return false };
+    let is_parted_alike = |group: &Group<'_>| group.before == second.before;
+    let is_in_identifier = second.before == "-" && first.before.ends_with('-');
+    let follows_block =
+        is_parted_alike(first) && previous.is_some_and(|group| group.digits.len() == 4);
+    let goes_on = next.is_some_and(|group| {
+        is_parted_alike(group)
+            && group.digits.len() == 4
+            && !may_follow_card(group.digits.as_bytes())
+    });
+    others.iter().all(is_parted_alike) && !is_in_identifier && !follows_block && !goes_on
 }
 
 /// So many of these digits, if they may be a card's number and the others may follow one.

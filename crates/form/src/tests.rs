@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     answer::{Answers, Unfit},
-    card::has_card_number,
+    card::{has_card_number, has_card_number_under},
     check::Place,
     condition::Condition,
     form::{Field, FieldKind, Form, Measure, Page, Purpose, Way},
@@ -186,7 +186,6 @@ fn answers_are_read() {
         "ES91 2100 4111 1111 1111 1111",
         "0.4111111111111111",
         "411 111 1111\n111 111 0100",
-        "4111 1111 1111 1112",
         "DE89 4111 1111 1111 1111 00",
         "+4111111111111111",
         "490154203237518",
@@ -201,6 +200,50 @@ fn answers_are_read() {
     ] {
         assert!(!has_card_number(other), "{other}");
     }
+}
+
+// Goal: a card's number with a wrong digit is found where the text shows that a card is meant. The numbers of orders,
+// parcels and telephones stay, also if they have a card's first digits and length.
+#[test]
+fn a_mistyped_card_is_found() {
+    for card in [
+        "4111 1111 1111 1112",
+        "pays with 5555-5555-5555-4445, call back",
+        "3782 822463 10006",
+        "4111 1111 1111 1112 1228",
+        "Card number is 4111111111111112",
+        "VISA4111111111111112",
+        "Kreditkarte Nr. 4111111111111112",
+        "tarjeta de crédito: 4111111111111112",
+        "Номер карты 4111111111111112",
+        "4111111111111112 12/28",
+        "4111111111111112, 12/2028 123",
+        "order 4111111111111112 cvv 123",
+    ] {
+        assert!(has_card_number(card), "{card}");
+    }
+    for other in [
+        "4111111111111112",
+        "Order no. 4111 1111 1111 1112",
+        "paid by card, order 4111111111111112",
+        "4111111111111112, card declined",
+        "4111111111111112 delivered 12/28",
+        "4111111111111112 12/28/2027",
+        "discard 4111111111111112",
+        "card 9111111111111112",
+        "1234 5678 9012 3456",
+        "6123 4567 / 6123 4568",
+        "9400 4111 1111 1111 1112",
+        "4111 1111 1111 1112 7788",
+        "DE89 4111 1111 1111 1112 00",
+        "0a1b2c3d-4111-1111-1111-1112abcdef01",
+    ] {
+        assert!(!has_card_number(other), "{other}");
+    }
+    assert!(has_card_number_under("card_number", "4111111111111112"));
+    assert!(!has_card_number_under("order_number", "4111 1111 1111 1112"));
+    assert!(has_card_number_under("order_number", "4111 1111 1111 1111"));
+    assert!(has_card_number_under("4111111111111111", "yes"));
 }
 
 // Goal: each kind of flaw is named with its page, and a sound condition is not.

@@ -2,7 +2,7 @@
 
 use tandem_form::{
     answer::{Answers, Unfit},
-    card::has_card_number,
+    card::{has_card_number, has_card_number_under},
     form::Form,
 };
 use tandem_proto::api::v1 as api;
@@ -35,7 +35,7 @@ pub(super) fn drop_cards(lead: &mut api::Lead) -> Vec<String> {
     lead.attributes.retain(|attribute| {
         if has_card_number(&attribute.title) {
             dropped.push("an attribute".to_owned());
-        } else if has_card_number(&attribute.value) {
+        } else if has_card_number_under(&attribute.title, &attribute.value) {
             dropped.push(format!("the attribute {:?}", attribute.title));
         } else {
             return true;
@@ -47,7 +47,7 @@ pub(super) fn drop_cards(lead: &mut api::Lead) -> Vec<String> {
 
 /// Call it before the text goes into a command. `what` names the text for the one who has typed it.
 pub(super) fn refuse_card(what: &str, text: &str) -> Result<(), Status> {
-    if has_card_number(text) {
+    if has_card_number_under(what, text) {
         let unfit = Unfit::CardNumber;
         return Err(Status::invalid_argument(format!("{what} {unfit}; nothing was changed")));
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_flow::limits::ATTRIBUTE_LEN_MAX;
 use tandem_form::{
     answer::{Answers, Unfit},
-    card::has_card_number,
+    card::has_card_number_under,
     form::{Page, Purpose},
     limits::ANSWERS_BYTES_MAX,
 };
@@ -256,7 +256,7 @@ impl<'a> Draft<'a> {
                 && !shown.field.takes_card_like
                 && !shown.field.kind.has_choices()
                 && known != Some(&shown.answer)
-                && has_card_number(&shown.answer);
+                && has_card_number_under(name, &shown.answer);
             match shown.fault.or(is_card.then_some(Unfit::CardNumber)) {
                 Some(fault) if self.saving.is_done => {
                     return Err(SaveRefusal::AnswerMustFit { field: name.clone(), fault });

@@ -7,7 +7,7 @@ use tandem_flow::{
     graph::{Action, Secrecy, Step},
     trail::Personal,
 };
-use tandem_form::card::{card_lengths, has_card_form, has_card_number};
+use tandem_form::card::{card_lengths, has_card_form, has_card_number_under};
 use tandem_routing::{name::Name, versions::SAFE_DEFAULTS_SINCE};
 
 use super::{Visit, VisitState};
@@ -97,7 +97,7 @@ impl CardGuard {
     /// True when the step keeps an attribute that a program has given.
     #[must_use]
     pub fn keeps(&self, name: &str, value: &Personal) -> bool {
-        !has_card_number(name) && !has_card_number(&value.0)
+        !has_card_number_under(name, &value.0)
     }
 }
 

@@ -14,7 +14,7 @@ use tandem_flow::{
     limits::{ATTRIBUTE_LEN_MAX, ATTRIBUTES_MAX},
     trail::Personal,
 };
-use tandem_form::card::has_card_number;
+use tandem_form::card::has_card_number_under;
 use tandem_routing::{
     name::{CallerNumber, Name},
     settings::{KeyKind, Syntax},
@@ -104,7 +104,7 @@ pub(super) fn read(
 /// Drops the attributes that hold the number of a payment card. The visitor is still known by the rest.
 pub(super) fn drop_cards(call: &mut WidgetCall) {
     let count = call.attributes.len();
-    call.attributes.retain(|name, value| !has_card_number(name) && !has_card_number(&value.0));
+    call.attributes.retain(|name, value| !has_card_number_under(name, &value.0));
     if call.attributes.len() < count {
         tracing::warn!(widget = %call.called, "a visitor's attribute is dropped, because it holds the number of a payment card");
     }
