@@ -155,12 +155,27 @@ fn key_in(window: &[f32], share_min: f32) -> Option<Digit> {
     if is_key { Digit::from_event(*KEYPAD.get(row)?.get(column)?) } else { None }
 }
 
+/// A set of keys. It has no `Debug`, because keys are card numbers and PINs.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct KeySet(u16);
+
+impl KeySet {
+    pub(crate) fn insert(&mut self, key: Digit) {
+        self.0 |= 1 << key.event();
+    }
+
+    fn contains(self, key: Digit) -> bool {
+        self.0 & (1 << key.event()) != 0
+    }
+}
+
 /// How likely it is that audio has a part of a key's tone.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Suspicion {
     Usual,
-    /// One window with a key's pair is enough.
-    High,
+    /// One window with a key's pair is enough. Telephone-events have named these keys, so their tones count under speech
+    /// too.
+    High(KeySet),
 }
 
 /// Silences the key tones in one direction of a recording, piece after piece.
@@ -197,26 +212,44 @@ impl ToneEraser {
         let keys_beside = |at: usize, share_min: f32| {
             [at + STEP, at.wrapping_sub(STEP)].map(|beside| key_at(beside, share_min))
         };
-        let is_under_speech = |at: usize| {
-            let key = key_at(at, SHARE_UNDER_SPEECH_MIN);
-            key.is_some() && keys_beside(at, SHARE_UNDER_SPEECH_MIN) == [key; 2]
+        // Speech has a key's pair now and then, but hardly in two windows.
+        let is_press = |at: usize| {
+            let key = key_at(at, SHARE_MIN);
+            key.is_some() && keys_beside(at, SHARE_MIN).contains(&key)
         };
+        let is_steady =
+            |at: usize, key: Digit| keys_beside(at, SHARE_UNDER_SPEECH_MIN) == [Some(key); 2];
         // A gateway cuts a tone off when it has recognised it, and the rest of a tone may still be under way.
         let is_cut_off = |at: usize| {
             let behind = audio.iter().skip(at + WINDOW + STEP);
             behind.take(WINDOW).all(|byte| *byte == silence)
         };
+        let is_named =
+            |key: Digit| matches!(suspicion, Suspicion::High(keys) if keys.contains(key));
+        // Up to here the audio ahead has been searched for a clear press.
+        let mut searched = 0;
         for at in (0..length + Self::MARGIN).step_by(STEP) {
-            let is_one_enough = suspicion == Suspicion::High || is_cut_off(at);
+            let is_one_enough = suspicion != Suspicion::Usual || is_cut_off(at);
             // A press of 40 ms fills one of every second window, so the others need no look.
-            let key = if is_one_enough || at % WINDOW == 0 { key_at(at, SHARE_MIN) } else { None };
-            // Speech has a key's pair now and then, but hardly in two windows.
-            let is_press = key.is_some() && keys_beside(at, SHARE_MIN).contains(&key);
-            if is_press {
-                self.typing = at + Self::KEYS_APART_MAX;
+            let is_usual_window = is_one_enough || at % WINDOW == 0;
+            if !is_usual_window && at >= self.typing {
+                continue;
             }
-            let is_clear = is_press || (is_one_enough && key.is_some());
-            if is_clear || (at < self.typing && is_under_speech(at)) {
+            let Some(key) = key_at(at, SHARE_UNDER_SPEECH_MIN) else { continue };
+            let is_pressed = is_usual_window && is_press(at);
+            if is_pressed {
+                self.typing = self.typing.max(at + Self::KEYS_APART_MAX);
+            } else if at >= self.typing && (is_steady(at, key) || is_steady(at + STEP, key)) {
+                // This may be a vowel. It is taken for a key if a clear one follows in the audio that has come by now.
+                let end = audio.len().min(at + Self::KEYS_APART_MAX);
+                if let Some(next) = (searched.max(at)..end).step_by(WINDOW).find(|at| is_press(*at))
+                {
+                    self.typing = next + Self::KEYS_APART_MAX;
+                }
+                searched = end;
+            }
+            let is_clear = is_pressed || (is_one_enough && key_at(at, SHARE_MIN).is_some());
+            if is_clear || ((at < self.typing || is_named(key)) && is_steady(at, key)) {
                 until = at + WINDOW + Self::MARGIN;
                 piece[at.saturating_sub(Self::MARGIN)..until.min(length)].fill(silence);
             }

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     g711::Codec,
-    key_tones::{Suspicion, ToneEraser},
+    key_tones::{KeySet, Suspicion, ToneEraser},
     limits::{AUDIO_PAYLOAD_MAX, CAPTURE_HOLD_MS, CAPTURE_OVERDUE_MS_MAX},
 };
 
@@ -174,7 +174,7 @@ impl Lane {
         whole.resize(whole.len().max(length + ToneEraser::LOOKS_AHEAD), SILENCE);
         // A tone may have begun in a piece that has left, so only its end may be here.
         let mut eraser = ToneEraser::default();
-        eraser.erase(&mut audio, &whole, Suspicion::High);
+        eraser.erase(&mut audio, &whole, Suspicion::High(KeySet::default()));
         self.tones.carry_on_from(&eraser);
         audio
     }

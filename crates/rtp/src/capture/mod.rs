@@ -13,9 +13,10 @@ use std::fmt;
 
 use self::lane::{Lane, Room};
 use crate::{
+    dtmf::Digit,
     g711::Codec,
     ids::{NodeId, Ssrc},
-    key_tones::Suspicion,
+    key_tones::{KeySet, Suspicion},
     limits::{CAPTURE_HOLD_MS, CAPTURE_OVERDUE_MS_MAX, CAPTURE_PIECE_MS, SAMPLES_PER_MS},
     time::{MonotonicTime, RtpTime, samples_in_micros},
 };
@@ -99,6 +100,8 @@ pub struct Capture {
     running_since: i64,
     /// Up to here the audio lies near a telephone-event.
     keys_until: Option<i64>,
+    /// The keys of those events.
+    keys: KeySet,
     lanes: [Lane; 2],
     /// False until audio arrives. Until then the conversation may go through another relay, and silence would hide a gap.
     is_in_the_path: bool,
@@ -114,6 +117,7 @@ impl Capture {
             cut,
             running_since: cut,
             keys_until: None,
+            keys: KeySet::default(),
             lanes: Default::default(),
             is_in_the_path: false,
         }
@@ -155,8 +159,15 @@ impl Capture {
         self.is_in_the_path = true;
     }
 
-    /// Notes a telephone-event of either side. Gateways let the beginning of its tone into the audio.
-    pub fn hears_a_key(&mut self, now: MonotonicTime) {
+    /// Notes a telephone-event of either side. Gateways let the beginning of its tone into the audio, and some phones
+    /// all of it. `key` is `None` for an event that is no key.
+    pub fn hears_a_key(&mut self, now: MonotonicTime, key: Option<Digit>) {
+        if !self.is_near_a_key() {
+            self.keys = KeySet::default();
+        }
+        if let Some(key) = key {
+            self.keys.insert(key);
+        }
         self.keys_until = Some(self.position(now) + TONE_AFTER_EVENT);
     }
 
@@ -179,6 +190,11 @@ impl Capture {
     fn position(&self, now: MonotonicTime) -> i64 {
         let before_us = self.wanted.elapsed_ms.saturating_mul(1_000);
         samples_in_micros(before_us.saturating_add(now.micros_since(self.began)))
+    }
+
+    /// True when the next piece lies near a telephone-event.
+    fn is_near_a_key(&self) -> bool {
+        self.keys_until.is_some_and(|until| self.cut <= until)
     }
 
     /// `None` in a pause.
@@ -216,8 +232,8 @@ impl Capture {
         let is_paused = self.wanted.state == CaptureState::Paused;
         let mut audio = Vec::new();
         if !is_paused {
-            let is_near_a_key = self.keys_until.is_some_and(|until| self.cut <= until);
-            let suspicion = if is_near_a_key { Suspicion::High } else { Suspicion::Usual };
+            let suspicion =
+                if self.is_near_a_key() { Suspicion::High(self.keys) } else { Suspicion::Usual };
             audio.reserve_exact(2 * length as usize);
             self.lanes.iter_mut().for_each(|lane| lane.cut(length as usize, suspicion, &mut audio));
         }
@@ -230,5 +246,89 @@ impl Capture {
     fn piece(&self, start: i64, samples: usize, audio: Vec<u8>) -> CapturedPiece {
         let (recording, keepers) = (self.wanted.recording, self.wanted.keepers.clone());
         CapturedPiece { recording, keepers, start: start as u64, samples: samples as u32, audio }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{f32::consts::TAU, ops::Range};
+
+    use super::*;
+
+    /// The samples of a press of 100 ms.
+    const fn press(begins: usize) -> Range<usize> {
+        begins..begins + 800
+    }
+
+    /// What a caller says in 3 s, and what the recording has of it. The key 5 lies under a louder sound, and may be followed
+    /// by a clear tone, or come with a telephone-event.
+    fn record(covered: usize, clear: Option<usize>, event: Option<char>) -> (Vec<u8>, Vec<u8>) {
+        let sample = |at: usize| {
+            let wave = |hz: f32| (TAU * hz * (at % 8_000) as f32 / 8e3).sin();
+            let key = 3e3 * (wave(770.0) + wave(1_336.0));
+            let voice = 6e3 * wave(300.0);
+            let level = if press(covered).contains(&at) {
+                key + voice
+            } else if clear.is_some_and(|clear| press(clear).contains(&at)) {
+                key
+            } else {
+                voice
+            };
+            Codec::Pcmu.encode(level as i16)
+        };
+        let said: Vec<u8> = (0..24_000).map(sample).collect();
+        let wanted = CaptureDescription {
+            recording: RecordingId(1),
+            elapsed_ms: 0,
+            state: CaptureState::Running,
+            keepers: Vec::new(),
+        };
+        let mut capture = Capture::new(MonotonicTime::from_millis(0), wanted);
+        let mut pieces = Vec::new();
+        capture.hears_a_phone();
+        for (number, payload) in said.chunks(160).enumerate() {
+            let now = MonotonicTime::from_millis(20 * (number as u64 + 1));
+            let audio = Stamped {
+                ssrc: Ssrc(1),
+                sequence: number as u16,
+                timestamp: RtpTime::new(number as u32 * 160),
+                begins_spurt: false,
+                codec: Codec::Pcmu,
+                payload,
+            };
+            capture.take(now, Side::Said, audio);
+            if let Some(key) = event.filter(|_| press(covered).contains(&(number * 160))) {
+                capture.hears_a_key(now, Digit::from_char(key));
+            }
+            capture.handle_tick(now, &mut pieces);
+        }
+        capture.end(MonotonicTime::from_millis(3_000), &mut pieces);
+        let kept = pieces.iter().flat_map(|piece| &piece.audio[..piece.samples as usize]);
+        (said, kept.copied().collect())
+    }
+
+    // Goal: a key under speech is cut out if a clear one begins up to 350 ms after it does, wherever the pieces end. The
+    // speech before it stays.
+    #[test]
+    fn a_key_under_speech_is_erased_before_a_clear_one() {
+        for covered in (8_000..12_000).step_by(130) {
+            let (said, kept) = record(covered, Some(covered + 2_800), None);
+            assert_eq!(kept[press(covered)], [SILENCE; 800], "at {covered}");
+            assert_eq!(kept[..covered - 400], said[..covered - 400], "at {covered}");
+        }
+    }
+
+    // Goal: a key under speech is cut out if a telephone-event names it. With another key's event, or none, it may be a
+    // vowel and stays.
+    #[test]
+    fn a_key_under_speech_is_erased_by_its_event() {
+        for covered in (8_000..12_000).step_by(530) {
+            let (_, kept) = record(covered, None, Some('5'));
+            assert_eq!(kept[press(covered)], [SILENCE; 800], "at {covered}");
+            for event in [None, Some('6')] {
+                let (said, kept) = record(covered, None, event);
+                assert_eq!(kept, said, "at {covered}");
+            }
+        }
     }
 }

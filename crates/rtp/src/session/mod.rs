@@ -462,7 +462,9 @@ impl MediaSession {
             }
             self.note_tones(now, codec, &packet);
         } else if kind == PayloadKind::Event {
-            self.oversight.iter_mut().for_each(|oversight| oversight.take_event(now));
+            self.oversight
+                .iter_mut()
+                .for_each(|oversight| oversight.take_event(now, packet.payload));
         }
         if kind != PayloadKind::Event {
             self.spoken = Some(Spoken { header, samples: packet.payload.len() as u16, at: now });

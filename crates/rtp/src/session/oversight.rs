@@ -5,6 +5,7 @@
 use super::{MediaSession, Output, Peer, Sink};
 use crate::{
     capture::{Capture, CaptureDescription, CaptureState, CapturedPiece, Side, Stamped},
+    dtmf::{Digit, EventPayload},
     g711::Codec,
     ids::{LegId, PayloadType, Ssrc},
     limits::{CATCH_UP_FRAMES_MAX, FRAME_SAMPLES, FRAME_US, RTP_PACKET_MAX},
@@ -105,8 +106,9 @@ impl Oversight {
     }
 
     /// Notes a telephone-event of the phone or of a peer.
-    pub(super) fn take_event(&mut self, now: MonotonicTime) {
-        self.capture.iter_mut().for_each(|capture| capture.hears_a_key(now));
+    pub(super) fn take_event(&mut self, now: MonotonicTime, payload: &[u8]) {
+        let key = EventPayload::parse(payload).and_then(|payload| Digit::from_event(payload.event));
+        self.capture.iter_mut().for_each(|capture| capture.hears_a_key(now, key));
     }
 
     pub(super) fn is_one_way(&self, peer: LegId) -> bool {

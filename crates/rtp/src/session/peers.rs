@@ -95,7 +95,9 @@ impl MediaSession {
             sink.put(Output::Transmit { channel: Channel::Rtp, to, packet });
         };
         if payload_type == PayloadType::TELEPHONE_EVENT.value() {
-            self.oversight.iter_mut().for_each(|oversight| oversight.take_event(now));
+            self.oversight
+                .iter_mut()
+                .for_each(|oversight| oversight.take_event(now, packet.payload));
             let format = self.format.dtmf_payload_type.ok_or(DropReason::PayloadType)?;
             let event = EventPayload::parse(packet.payload).ok_or(DropReason::Malformed)?;
             if self.mixer.as_mut().is_some_and(|mixer| !mixer.admits_event(now, sender)) {
