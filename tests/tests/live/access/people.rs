@@ -33,7 +33,7 @@ fn code(key: &str, steps: u64) -> String {
 
 // Goal: a user signs in without a certificate, and may do what their role says. The session outlives its node. With a second
 // factor, earlier sessions end, the password alone opens nothing, and a code counts once. Wrong codes lock the user, from
-// wherever they come.
+// wherever they come. The tokens that a user has created end with that user, unless they are kept.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_user_signs_in() {
     let mut lab = start().await;
@@ -86,7 +86,33 @@ async fn a_user_signs_in() {
     assert_eq!(refusal["reason"], "user_locked", "{refusal}");
     operator(&lab, "user remove ada");
     assert_eq!(run(&lab, 1, "site list", "").0, 4);
+    tokens_end_with_their_creator(&lab);
     lab.end();
+}
+
+/// Two administrators create a token each, and only one is removed with `--keep-tokens`.
+fn tokens_end_with_their_creator(lab: &Lab) {
+    let file = lab.cluster.plan().dir.join("ada.password");
+    for name in ["bea", "cy"] {
+        operator(lab, &format!("user put {name} --role admin --password-file {}", file.display()));
+        let login = typing(at_desk(lab, 1, &format!("login {name}")), &format!("{PASSWORD}\n"));
+        assert!(login.status.success(), "{}", said(&login));
+        let words = format!("token create of-{name} --role viewer");
+        let made = at_desk(lab, 1, &words).output().unwrap();
+        assert!(made.status.success(), "{}", said(&made));
+    }
+    for (words, named, fate) in [
+        (&["user", "remove", "bea", "--keep-tokens"][..], "of-bea", "still work"),
+        (&["user", "remove", "cy"][..], "of-cy", "now revoked"),
+    ] {
+        let text = said(&lab.tandem(&[1], words));
+        assert!(text.contains(named) && text.contains(fate), "{text}");
+    }
+    let listed = operator(lab, "token list");
+    let tokens = listed["tokens"].as_array().unwrap();
+    let find = |name: &str| tokens.iter().find(|token| token["name"] == name);
+    assert!(find("of-bea").is_some_and(|token| token["creator_removed"] == true), "{listed}");
+    assert!(find("of-cy").is_none(), "{listed}");
 }
 
 /// The head of the answer to a sign-in that a proxy at 127.0.0.1 passes on for this client.
