@@ -313,6 +313,27 @@ fn an_unwanted_callback_is_an_opt_out_of_all_numbers() {
     assert!(machine.partial_refusals().is_empty());
 }
 
+// Goal: an opt-out in one campaign's call cancels what was promised to a number that only another campaign knows (K3).
+#[test]
+fn an_opt_out_reaches_the_numbers_of_other_campaigns() {
+    let mut world = center();
+    world.ua(OUTSIDE).plan.invited = Reaction::Rejects(2_000, 607);
+    let other = CallerNumber::new("+4950100002");
+    start(&mut world, "summer", r#""tries_max": 1"#, vec![lead(&[other.expose(), ANN])]);
+    let pause =
+        CampaignCommand::Switch { tenant: TENANT, campaign: name("summer"), to: Switch::Paused };
+    world.command(pause.into()).unwrap();
+    let due = UtcMillis(world.log.machine.queue().utc().unwrap().0 + 20_000);
+    let queue = Some(name("sales"));
+    let promise =
+        OutgoingCommand::Promise { tenant: TENANT, agent: None, queue, number: other.clone(), due };
+    world.command(promise.into()).unwrap();
+    start(&mut world, "spring", r#""tries_max": 1"#, vec![lead(&[ANN])]);
+    world.run(40_000);
+    assert_eq!((results(&world), called(&world)), (vec!["unwanted"], 1));
+    assert!(world.log.machine.has_opted_out(TENANT, &other));
+}
+
 // Goal: a number that a filter blocks with 608 is not called again. The lead's next number is, and nobody has opted out.
 #[test]
 fn a_blocked_number_is_not_called_again() {

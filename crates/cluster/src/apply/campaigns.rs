@@ -78,10 +78,7 @@ impl Machine {
     ) {
         match self.attempt_of_leg(leg).cloned() {
             Some(row) => self.opt_out_of_attempt(row, events),
-            None => {
-                self.note_partial_refusals(tenant, number.as_slice());
-                self.opt_out(tenant, number.as_slice(), events);
-            }
+            None => self.opt_out_person(tenant, number.as_slice(), events),
         }
     }
 

@@ -102,7 +102,7 @@ impl Machine {
             row.changed = ordinal;
             self.outdate_readings();
         }
-        asked.changes.iter().for_each(|change| self.change_lead(&mut row, change));
+        asked.changes.iter().for_each(|change| self.change_lead(&mut row, change, events));
         self.add_leads(&mut row, &asked.added);
         self.campaigns.insert(row);
         // The end of an attempt changes its campaign's row too, so it comes last.
@@ -133,7 +133,12 @@ impl Machine {
             && !is_being_erased
     }
 
-    fn change_lead(&mut self, row: &mut Campaign, LeadChange { id, lead, change }: &LeadChange) {
+    fn change_lead(
+        &mut self,
+        row: &mut Campaign,
+        LeadChange { id, lead, change }: &LeadChange,
+        events: &mut Vec<Event>,
+    ) {
         match change {
             Change::Close(standing, result) => {
                 match standing.turn() {
@@ -163,7 +168,7 @@ impl Machine {
                 }
                 self.store_lead(row, *id, to);
                 if lead.numbers.iter().any(|number| self.has_opted_out(row.tenant, number)) {
-                    self.list_as_opted_out(row.tenant, &to.numbers);
+                    self.opt_out(row.tenant, &to.numbers, events);
                 }
                 if let Some(Place::Retry(place)) = turn {
                     self.store(Stored::retry(self.group, row.id, *place), progress);

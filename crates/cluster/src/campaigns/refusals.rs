@@ -34,7 +34,7 @@ impl Machine {
         let attempt = contact.and_then(|contact| self.attempt_of_contact(contact));
         match attempt.filter(|row| row.tenant == tenant).cloned() {
             Some(row) if matches!(row.stage, Stage::Preview(_)) => {
-                self.opt_out(tenant, &row.lead.numbers, events);
+                self.opt_out_person(tenant, &row.lead.numbers, events);
                 self.end_attempt(
                     Attempt { result: Some(AttemptResult::OptedOut), has_opted_out: true, ..row },
                     events,
@@ -46,11 +46,22 @@ impl Machine {
     }
 
     pub(crate) fn opt_out_of_attempt(&mut self, row: Attempt, events: &mut Vec<Event>) {
-        self.opt_out(row.tenant, &row.lead.numbers, events);
+        self.opt_out_person(row.tenant, &row.lead.numbers, events);
         self.put_attempt(Attempt { has_opted_out: true, ..row });
     }
 
-    pub(crate) fn opt_out(
+    /// Opts these numbers out at once, and those that any campaign knows beside them as soon as the leader has found them.
+    pub(crate) fn opt_out_person(
+        &mut self,
+        tenant: TenantId,
+        numbers: &[CallerNumber],
+        events: &mut Vec<Event>,
+    ) {
+        self.note_partial_refusals(tenant, numbers);
+        self.opt_out(tenant, numbers, events);
+    }
+
+    pub(super) fn opt_out(
         &mut self,
         tenant: TenantId,
         numbers: &[CallerNumber],

@@ -89,6 +89,7 @@ fn rows_become_leads() {
         refusal: String::new(),
         shares_reference: false,
         unclear_mark: String::new(),
+        is_notice: false,
         time_zone: "Eastern".into(),
         consent_source: "web form".into(),
         consent_ends_utc_ms: utc_ms(ends),

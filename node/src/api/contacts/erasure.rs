@@ -171,9 +171,15 @@ impl Api {
         spellings: Vec<CallerNumber>,
     ) -> Result<Vec<String>, Status> {
         let campaigns = self.core()?.view(|replica, _| replica.0.campaigns_of(tenant));
+        let has_campaigns = !campaigns.is_empty();
         let search =
             move |store: &Store| leads::other_numbers(store, tenant, &campaigns, &spellings);
-        let (numbers, _) = self.read_history(search).await?;
+        let (numbers, is_fetching) = self.read_history(search).await?;
+        if is_fetching && has_campaigns {
+            return Err(Status::unavailable(
+                "nothing was erased, because this node is still fetching its history, and may lack the person's other numbers; ask another node",
+            ));
+        }
         let shown = |number: &CallerNumber| match self.caller.has(Right::CallerNumbers) {
             true => number.expose().to_owned(),
             false => number.to_string(),

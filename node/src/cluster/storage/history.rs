@@ -278,7 +278,7 @@ async fn pull(core: &Core, node: NodeId, wanted: Wanted) -> Result<Had, Status> 
         };
     }
     for shelf in wanted.older.shelves() {
-        pull_shelf(core, node, *shelf, wanted).await?;
+        pull_shelf(core, node, *shelf, wanted, had).await?;
     }
     Ok(had)
 }
@@ -309,7 +309,15 @@ fn lacks_earlier_erasure(core: &Core, node: NodeId, wanted: Wanted) -> bool {
 }
 
 /// Reads a peer's whole shelf, and takes the rows that this node lacks or has in an earlier form.
-async fn pull_shelf(core: &Core, node: NodeId, shelf: Shelf, wanted: Wanted) -> Result<(), Status> {
+async fn pull_shelf(
+    core: &Core,
+    node: NodeId,
+    shelf: Shelf,
+    wanted: Wanted,
+    had: Had,
+) -> Result<(), Status> {
+    // A peer with a gap of its own may have the earlier form.
+    let may_replace = matches!(had, Had::Everything);
     let keys = shelf.keys(GROUP);
     let mut after = bytes::Bytes::from(keys.start);
     while !after.is_empty() && after[..] < keys.end[..] {
@@ -326,7 +334,8 @@ async fn pull_shelf(core: &Core, node: NodeId, shelf: Shelf, wanted: Wanted) -> 
         let comparing = read_aside(&core.store, move |store| {
             let mut news = Vec::new();
             for (key, theirs) in page {
-                let differs = row_at(store, &key, |own| Some(replaces(shelf, &theirs, own)))?;
+                let differs =
+                    row_at(store, &key, |own| Some(may_replace && replaces(shelf, &theirs, own)))?;
                 if differs.unwrap_or(true) {
                     news.push((key, theirs));
                 }

@@ -20,7 +20,7 @@ use super::{
 use crate::support::programs;
 
 /// The tables that need no row in the state of any sample.
-const EMPTY: [&str; 24] = [
+const EMPTY: [&str; 25] = [
     // These are in the history or the journal, and the readings show them.
     "Feed",
     "Audit",
