@@ -23,19 +23,29 @@ const NONE = {
 /** @typedef {typeof NONE} Answers */
 
 /**
+ * @param {Named} one
+ * @param {string} text
+ * @param {string[]} [among]
+ */
+const isAbout = (one, text, among) =>
+  one.text.toLowerCase() === text.toLowerCase() && (among?.includes(one.word) ?? true);
+
+/**
  * @param {Named[]} list
  * @param {string} text
+ * @param {string[]} [among] Only answers with these words count.
  */
-export const wordFor = (list, text) => list.find((one) => one.text.toLowerCase() === text.toLowerCase())?.word;
+export const wordFor = (list, text, among) => list.find((one) => isAbout(one, text, among))?.word;
 
 /**
  * An empty word takes the answer back.
  * @param {Named[]} list
  * @param {string} text
  * @param {string} word
+ * @param {string[]} [among] Only an answer with one of these words is replaced.
  */
-export const withWord = (list, text, word) => [
-  ...list.filter((one) => one.text.toLowerCase() !== text.toLowerCase()),
+export const withWord = (list, text, word, among) => [
+  ...list.filter((one) => !isAbout(one, text, among)),
   ...(word ? [{ text, word }] : []),
 ];
 

@@ -17,10 +17,14 @@ import { html } from "./ui.js";
  * @property {Record<string, string>} roles What a column may hold.
  * @property {Record<string, string>} meanings What the user may say that a value means.
  * @property {Record<string, string>} [fixed] What else the node may say that a value means. The user does not overrule it here.
+ * @property {string[][]} [kinds] The words for each kind of column, if kinds differ. A value has an answer for each.
  * @property {string} [valuesTitle]
  */
 
 const COLUMNS_SHOWN = 200;
+
+/** @param {ColumnValue} value */
+export const isUnknown = ({ meaning }) => meaning === "unknown" || meaning === "unknown-mark";
 
 /**
  * @param {Named[]} list
@@ -181,21 +185,25 @@ function columnsRead({ answers, answer }, all, { roles }) {
  * @param {TableFile} file
  * @param {ColumnValue[]} all
  * @param {Words} words
+ * @param {Named[]} planned The answers with which the plan was made.
  */
-function valuesRead({ answers, answer }, all, { meanings, fixed = {}, valuesTitle }) {
+function valuesRead({ answers, answer }, all, { meanings, fixed = {}, kinds, valuesTitle }, planned) {
+  const kindOf = (/** @type {string} */ meaning) => kinds?.find((kind) => kind.includes(meaning));
   const labelOf = (/** @type {ColumnValue} */ { title, text, count: times }) =>
     `${title && `${title}: `}${text} (${count(times)})`;
+  // The node passes over an answer about a do-not-call word that it knows, so such an answer must not be shown.
   const isOpen = (/** @type {ColumnValue} */ { text, meaning }) =>
-    Object.keys(meanings).length > 0 && (!fixed[meaning] || wordFor(answers.values, text));
+    Object.keys(meanings).length > 0 && (!fixed[meaning] || wordFor(planned, text, kindOf(meaning)) === meaning);
   const known = all
     .filter((value) => !isOpen(value))
     .map((value) => html`<p>${labelOf(value)}: <b>${fixed[value.meaning] ?? value.meaning}</b></p>`);
   const each = (/** @type {ColumnValue} */ value) => {
     const { text, meaning } = value;
-    const set = (/** @type {string} */ word) => answer({ values: withWord(answers.values, text, word) });
-    const chosen = wordFor(answers.values, text) ?? (meaning === "unknown" ? "" : meaning);
+    const kind = kindOf(meaning);
+    const set = (/** @type {string} */ word) => answer({ values: withWord(answers.values, text, word, kind) });
+    const chosen = wordFor(answers.values, text, kind) ?? (isUnknown(value) ? "" : meaning);
     const options = optionsOf(
-      Object.keys(meanings),
+      Object.keys(meanings).filter((word) => kind?.includes(word) ?? true),
       chosen ? undefined : t.files.unknown,
       (word) => meanings[word] ?? word,
     );
@@ -222,7 +230,7 @@ function valuesRead({ answers, answer }, all, { meanings, fixed = {}, valuesTitl
 export function Plan({ file, words, planned: { plan, answers }, summary, remarks, review, run, back }) {
   const own = useFocusAtFirst();
   const isOutdated = answers !== file.answers;
-  const isReady = !isOutdated && plan.values.every(({ meaning }) => meaning !== "unknown");
+  const isReady = !isOutdated && !plan.values.some(isUnknown);
   const again = async () => {
     await review();
     own.current?.focus();
@@ -236,7 +244,7 @@ export function Plan({ file, words, planned: { plan, answers }, summary, remarks
     html`
     <div class="stack report" ref=${own} tabindex="-1">
       ${summary}${file.remembered}
-      ${plan.values.length > 0 && valuesRead(file, plan.values, words)}
+      ${plan.values.length > 0 && valuesRead(file, plan.values, words, answers.values)}
       ${plan.columns.length > 0 && columnsRead(file, plan.columns, words)}
       ${remarks}
     </div>`,

@@ -19,7 +19,15 @@ import {
 } from "../../lib/controls.js";
 import { saveCsv } from "../../lib/files.js";
 import { count, OWN_ZONE } from "../../lib/format.js";
-import { datesField, howToRead, Plan, regionField, useFocusAtFirst, usePlan } from "../../lib/import-plan.js";
+import {
+  datesField,
+  howToRead,
+  isUnknown,
+  Plan,
+  regionField,
+  useFocusAtFirst,
+  usePlan,
+} from "../../lib/import-plan.js";
 import { isName, nameFrom } from "../../lib/naming.js";
 import { picker } from "../../lib/pickers.js";
 import { useCall } from "../../lib/reading.js";
@@ -36,7 +44,11 @@ const MODES = ["preview", "progressive", "predictive", "agentless"];
 const WORDS = {
   roles: t.campaigns.roles,
   meanings: t.campaigns.meanings,
-  fixed: { ...t.campaigns.meanings, ...t.campaigns.otherMeanings },
+  fixed: t.campaigns.meanings,
+  kinds: [
+    ["unknown", "consent", "no-consent", "refusal"],
+    ["unknown-mark", "do-not-call", "may-be-called", "left-out"],
+  ],
   valuesTitle: t.campaigns.valuesRead,
 };
 
@@ -112,7 +124,7 @@ const changesOfEarlier = ({ corrected, closed }) =>
 
 /** @param {LeadsReply} plan */
 function summaryOf(plan) {
-  if (plan.values.some(({ meaning }) => meaning === "unknown")) return verdict(t.campaigns.nameValues, "warn");
+  if (plan.values.some(isUnknown)) return verdict(t.campaigns.nameValues, "warn");
   const optOuts = plan.opted_out > 0 && t.campaigns.wouldOptOut(plan.opted_out);
   return html`${verdict(t.campaigns.wouldAdd(plan.added), toneOf(plan), optOuts)}${changesOfEarlier(plan)}`;
 }

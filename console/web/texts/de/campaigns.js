@@ -52,10 +52,9 @@ export const campaigns = {
     consent: "Einwilligung",
     "no-consent": "Keine Einwilligung",
     refusal: "Widerspruch",
-  },
-  otherMeanings: {
+    "do-not-call": "Nicht anrufen (Widerspruch)",
     "may-be-called": "Darf angerufen werden",
-    unreadable: "Nicht verstanden",
+    "left-out": "Auslassen (kein Widerspruch)",
   },
   meanTalk: "Mittleres Gespräch",
   mode: "Modus",

@@ -47,10 +47,9 @@ export const campaigns = {
     consent: "Consent",
     "no-consent": "No consent",
     refusal: "Refusal",
-  },
-  otherMeanings: {
+    "do-not-call": "Do not call (opt-out)",
     "may-be-called": "May be called",
-    unreadable: "Not understood",
+    "left-out": "Leave out (no opt-out)",
   },
   meanTalk: "Mean talk",
   mode: "Mode",

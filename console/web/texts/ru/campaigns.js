@@ -44,10 +44,9 @@ export const campaigns = {
     consent: "Согласие",
     "no-consent": "Нет согласия",
     refusal: "Отказ",
-  },
-  otherMeanings: {
+    "do-not-call": "Не звонить (отказ от звонков)",
     "may-be-called": "Можно звонить",
-    unreadable: "Не распознано",
+    "left-out": "Пропустить (без отказа от звонков)",
   },
   meanTalk: "Средний разговор",
   mode: "Режим",

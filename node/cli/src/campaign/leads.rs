@@ -48,8 +48,9 @@ pub(super) struct Import {
     /// How a date such as 03/04/2028 is meant, if the file leaves that open.
     #[arg(long, value_name = "ORDER", value_parser = ["day-first", "month-first"], help_heading = READING_HEADING)]
     dates: Option<String>,
-    /// What a cell in a column of consents means, if it is not understood: consent, refusal or no-consent. A value that ends
-    /// in * stands for all unknown ones that begin like it.
+    /// What a cell means that is not understood. In a column of consents: consent, refusal or no-consent. In a do-not-call
+    /// column or as a status: do-not-call (an opt-out), may-be-called or left-out (no opt-out). A value that ends in * stands
+    /// for all unknown ones that begin like it, but may-be-called takes only whole values.
     #[arg(long, value_name = "MEANING=VALUE", help_heading = READING_HEADING)]
     value: Vec<String>,
     /// Let a row correct the earlier lead with its reference, although they share neither the name nor a number.

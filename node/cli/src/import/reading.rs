@@ -10,6 +10,7 @@ use std::{
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 use tandem_common::text;
+use tandem_node::leads::is_meaning_of_marks;
 use toml::{Table, Value};
 
 use crate::{CliError, output, saved::READING_HEADING};
@@ -232,6 +233,10 @@ fn overrules(option: &str, given: &str, saved: &str) -> bool {
     };
     let (role, title) = halves(given);
     let (saved_role, saved_title) = halves(saved);
+    // One word may have a meaning as a consent, and another in a do-not-call column.
+    if option == "value" && is_meaning_of_marks(&role) != is_meaning_of_marks(&saved_role) {
+        return false;
+    }
     let replaces_role = option == "column" && !ROLES_THAT_ADD_UP.contains(&role.as_str());
     title == saved_title || replaces_role && role == saved_role
 }
@@ -278,11 +283,11 @@ mod tests {
     // Goal: the command line wins, and yet a saved column or value that forbids calls is not lost by naming another.
     #[test]
     fn the_command_line_wins() {
-        let reading = "import = 'leads'\nsheet = 2\ndates = 'day-first'\nvalue = ['refusal=out', 'consent=fair']\n\
+        let reading = "import = 'leads'\nsheet = 2\ndates = 'day-first'\nvalue = ['refusal=out', 'consent=fair', 'left-out=fair']\n\
                        column = ['number=Home', 'do-not-call=Barred', 'ignore=Note']";
         let command = "campaign import a a.csv --reading OLD --save-reading NEW --dates month-first --value refusal=Fair \
                        --column number=Work --column do-not-call=Dead --column name=note";
-        let expected = "import = 'leads'\nsheet = '2'\ndates = 'month-first'\nvalue = ['refusal=Fair', 'refusal=out']\n\
+        let expected = "import = 'leads'\nsheet = '2'\ndates = 'month-first'\nvalue = ['refusal=Fair', 'refusal=out', 'left-out=fair']\n\
                         column = ['number=Work', 'do-not-call=Dead', 'name=note', 'do-not-call=Barred']";
         assert_eq!(saved_by(command, reading).unwrap().parse::<Table>(), expected.parse());
     }

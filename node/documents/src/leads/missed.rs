@@ -4,7 +4,7 @@ use super::{
     digits_in,
     layout::{Layout, looks_like_number},
     titles::{self, Role},
-    values::{self, Meaning},
+    values::{self, Meaning, Named},
 };
 use crate::{
     file_error::FileError,
@@ -33,12 +33,12 @@ pub(super) fn check_row_above(layout: &Layout, above: &Line) -> Result<(), FileE
     Ok(())
 }
 
-pub(super) fn check_row(layout: &Layout, line: &Line) -> Result<(), FileError> {
+pub(super) fn check_row(layout: &Layout, named: &Named, line: &Line) -> Result<(), FileError> {
     if layout.has_other_titles(line) {
         let cause = "has other titles than the lines above; import each table by itself";
         return Err(format!("line {} {cause}", line.number).into());
     }
-    if layout.is_shifted(line) && has_shifted_refusal(layout, line) {
+    if layout.is_shifted(line) && has_shifted_refusal(layout, named, line) {
         return Err(format!(
             "line {} has more cells than the table has titles, and may be a refusal; put a cell that contains the separator in quotation marks",
             line.number
@@ -95,7 +95,7 @@ impl ShortRow {
     }
 
     /// True if this row would stop calls, were the line its rest.
-    fn has_refusal_in(self, layout: &Layout, line: &Line) -> bool {
+    fn has_refusal_in(self, layout: &Layout, named: &Named, line: &Line) -> bool {
         let last = self.cells - 1;
         let further = (last + line.cells.len()).saturating_sub(layout.width());
         // Too long for a rest, and blank where a number belongs: it is a lead without a number.
@@ -103,7 +103,7 @@ impl ShortRow {
             return false;
         }
         let stops_calls = |column: usize, text: &str| {
-            layout.role_at(column).is_some_and(|role| may_stop_calls(role, text))
+            layout.role_at(column).is_some_and(|role| may_stop_calls(named, role, text))
                 || layout.is_status(column) && Meaning::of_status(text).is_some()
         };
         // The cell that was cut may hold separators too.
@@ -117,6 +117,7 @@ impl ShortRow {
 /// Finds a refusal that a line break without quotation marks has cut off the row above. Returns what is above the next line.
 pub(super) fn check_line_break(
     layout: &Layout,
+    named: &Named,
     above: Option<ShortRow>,
     line: &Line,
 ) -> Result<Option<ShortRow>, FileError> {
@@ -125,7 +126,7 @@ pub(super) fn check_line_break(
     let Some(above) = above.filter(|above| above.may_go_on_in(layout, line)) else {
         return Ok(own);
     };
-    if above.has_refusal_in(layout, line) {
+    if above.has_refusal_in(layout, named, line) {
         return Err(format!(
             "line {0} ends early, and line {1} may be its rest with a refusal; put a cell that contains a line break in quotation marks, or delete line {1} if it is no lead",
             above.line, line.number
@@ -136,26 +137,27 @@ pub(super) fn check_line_break(
     Ok(Some(joined).filter(is_short).or(own))
 }
 
-fn has_shifted_refusal(layout: &Layout, line: &Line) -> bool {
+fn has_shifted_refusal(layout: &Layout, named: &Named, line: &Line) -> bool {
     let further = line.cells.len() - layout.width();
     // Each cell that was split may stand before a column or behind it.
     let refuses = |role: Role| {
         let mut places = layout.of_role(role).flat_map(|(at, _)| at..=at + further);
-        places.any(|at| may_stop_calls(role, &line.cells[at]))
+        places.any(|at| may_stop_calls(named, role, &line.cells[at]))
     };
     line.cells.iter().any(|text| Meaning::of_status(text).is_some())
         || DECIDING.into_iter().any(refuses)
 }
 
 /// True for a stray cell that would keep a person from being called, if it stood in a column of this role.
-fn may_stop_calls(role: Role, text: &str) -> bool {
+fn may_stop_calls(named: &Named, role: Role, text: &str) -> bool {
     if text.is_empty() {
         return false;
     }
     let lacks_consent = matches!(Meaning::of_consent(text), Meaning::Refusal | Meaning::NoConsent);
     match role {
         Role::DoNotCall => {
-            Meaning::of_do_not_call(text) == Meaning::Refusal || values::is_tick(text)
+            matches!(named.meaning_of_do_not_call(text), Meaning::DoNotCall | Meaning::LeftOut)
+                || values::is_tick(text)
         }
         Role::Consent => lacks_consent,
         Role::ConsentEnds => lacks_consent || digits_in(text) >= DATE_DIGITS_MIN,

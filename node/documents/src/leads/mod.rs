@@ -30,7 +30,7 @@ use self::{
 };
 pub use self::{
     notice::notice_of,
-    values::is_bare_no,
+    values::{is_bare_no, is_meaning_of_marks},
     zones::{check_zones, zone_named},
 };
 pub(crate) use self::{titles::is_deciding_title, values::is_deciding_word};
@@ -182,7 +182,7 @@ pub struct Hints {
     pub dates: Option<DateOrder>,
     /// As `number=Home`.
     pub columns: Vec<String>,
-    /// As `consent=trade fair`.
+    /// As `consent=trade fair` or `do-not-call=sí`.
     pub values: Vec<String>,
 }
 
@@ -420,8 +420,9 @@ impl<R: Read> LeadFile<R> {
             if self.layout.is_head(&line) {
                 continue;
             }
-            self.short_row = missed::check_line_break(&self.layout, self.short_row, &line)?;
-            missed::check_row(&self.layout, &line)?;
+            self.short_row =
+                missed::check_line_break(&self.layout, &self.named, self.short_row, &line)?;
+            missed::check_row(&self.layout, &self.named, &line)?;
             if self.spelling.is_none() {
                 self.note_clues(&line);
             }
@@ -464,15 +465,13 @@ impl<R: Read> LeadFile<R> {
         let code = layout.cell(line, Role::CountryCode);
         let numbers = layout.cells(line, Role::Number).flat_map(numbers_in);
         let numbers: Vec<String> = numbers.map(|number| with_country_code(code, number)).collect();
-        let mark = heaviest(
-            &mut self.tally,
-            layout.titled(line, Role::DoNotCall),
-            Meaning::of_do_not_call,
-        );
+        let mark = heaviest(&mut self.tally, layout.titled(line, Role::DoNotCall), |text| {
+            self.named.meaning_of_do_not_call(text)
+        });
         let forbidding =
             layout.statuses(line).filter(|(_, text)| Meaning::of_status(text).is_some());
         let status = heaviest(&mut self.tally, forbidding, |text| {
-            Meaning::of_status(text).unwrap_or(Meaning::Unreadable)
+            self.named.meaning_of_status(text).unwrap_or(Meaning::UnknownMark)
         });
         let mark = mark.max(status);
         let consents = layout.titled(line, Role::Consent);
@@ -488,7 +487,7 @@ impl<R: Read> LeadFile<R> {
             reference: joined(&[Role::Reference]),
             ..api::Lead::default()
         };
-        if let Some((Meaning::Refusal, _)) = mark {
+        if let Some((Meaning::DoNotCall, _)) = mark {
             return Ok(api::Lead { numbers, has_opted_out: true, ..person });
         }
         if let Some((Meaning::Refusal, text)) = consent {
@@ -497,8 +496,8 @@ impl<R: Read> LeadFile<R> {
         }
         let time_zone = layout.cell(line, Role::Zone);
         let ends = self.consent_end(layout.cell(line, Role::ConsentEnds), time_zone);
-        // An opt-out lasts and reaches all campaigns, so it is never guessed.
-        if let Some((Meaning::Unreadable, unclear)) = mark {
+        // An opt-out lasts and reaches all campaigns, so it is never guessed. Only a plan goes on with an unknown mark.
+        if let Some((Meaning::LeftOut | Meaning::UnknownMark, unclear)) = mark {
             // Somebody may reopen the lead that this row closes, so the end of their consent counts too.
             let has_none = matches!(consent, Some((Meaning::NoConsent, _)));
             let consent_ends_utc_ms = if has_none { 1 } else { ends.unwrap_or(1) };

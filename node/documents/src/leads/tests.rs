@@ -6,7 +6,17 @@ fn hints(columns: &[&str], values: &[&str]) -> Hints {
 }
 
 fn read_with(bytes: &[u8], columns: &[&str]) -> Result<(Vec<api::Lead>, Vec<String>), FileError> {
-    let hints = hints(columns, &[]);
+    read_by(bytes, hints(columns, &[]))
+}
+
+/// The leads and remarks of a file that these answers leave in no doubt.
+fn read_answered(bytes: &[u8], values: &[&str]) -> (Vec<api::Lead>, Vec<String>) {
+    assert_eq!(LeadFile::check(bytes, hints(&[], values)).unwrap().doubt, None);
+    read_by(bytes, hints(&[], values)).unwrap()
+}
+
+/// It goes on in spite of unknown values, as a plan does.
+fn read_by(bytes: &[u8], hints: Hints) -> Result<(Vec<api::Lead>, Vec<String>), FileError> {
     let reading = LeadFile::check(bytes, hints.clone())?;
     let (mut file, mut report, mut leads) =
         (LeadFile::open(bytes, hints, &reading)?, Report::default(), Vec::new());
@@ -225,7 +235,7 @@ fn exports_are_read() {
     }
 }
 
-// Goal: only a clear mark opts a person out, and one that is not understood only leaves them out.
+// Goal: only a clear mark opts a person out, and one that is named as `left-out` only leaves them out.
 #[test]
 fn no_opt_out_is_guessed() {
     for (title, text, has_opted_out) in [
@@ -242,7 +252,8 @@ fn no_opt_out_is_guessed() {
         ("status", "1", Some(false)),
     ] {
         let file = format!("Phone,{title}\n2025550143,{text}");
-        let (leads, _) = read_with(file.as_bytes(), &[]).unwrap();
+        let (leads, _) =
+            read_answered(file.as_bytes(), &["left-out=ask Bob", "left-out=1900-01-01"]);
         let is_clear = leads[0].unclear_mark.is_empty();
         assert_eq!(is_clear.then_some(leads[0].has_opted_out), has_opted_out, "{file}");
         assert!(is_clear || !leads[0].has_opted_out, "{file}");
@@ -279,6 +290,53 @@ fn consents_are_known_or_named() {
         ["consent", "refusal", "no-consent"]
     );
     assert_eq!(meanings(&["Fair 2026 - withdrawn", "fair (do not call)"], &named), ["unknown"; 2]);
+}
+
+// Goal: an unknown mark stops the import until one of its own three words names it, and these change nothing else.
+#[test]
+fn marks_are_known_or_named() {
+    let check = |text: &str, values: &[&str]| LeadFile::check(text.as_bytes(), hints(&[], values));
+    for (title, text) in [("DNC", "Sí"), ("DNC", "ask Bob"), ("Status", "blocked")] {
+        let file = format!("Phone,{title}\n2025550143,{text}\n");
+        for word in ["consent", "refusal", "no-consent"] {
+            let (whole, all) = (format!("{word}={text}"), format!("{word}=*"));
+            let reading = check(&file, &[whole.as_str(), all.as_str()]).unwrap();
+            assert_eq!(reading.values[0].meaning, "unknown-mark");
+            let doubt = reading.doubt.unwrap();
+            assert!(doubt.to_string().contains("--value do-not-call=VALUE"), "{doubt}");
+            let asked = doubt.question().unwrap();
+            assert_eq!([&asked.needs, &asked.column, &asked.value], ["values", title, text]);
+            assert_eq!(asked.choices, ["do-not-call", "may-be-called", "left-out"]);
+        }
+        for (answer, expected) in [
+            (format!("do-not-call={text}"), (true, "")),
+            ("do-not-call=*".to_owned(), (true, "")),
+            (format!("may-be-called={text}"), (false, "")),
+            (format!("left-out={text}"), (false, text)),
+        ] {
+            let lead = read_answered(file.as_bytes(), &[answer.as_str()]).0.remove(0);
+            assert_eq!((lead.has_opted_out, lead.unclear_mark.as_str()), expected, "{answer}");
+        }
+        let said = check(&file, &["may-be-called=*"]).unwrap_err().to_string();
+        assert!(said.contains("whole value"), "{said}");
+    }
+
+    let known = b"Phone,DNC,Status\n2025550143,yes,new\n2025550144,no,new\n2025550145,,DNC\n";
+    let answers = ["may-be-called=yes", "left-out=DNC", "do-not-call=no", "do-not-call=*"];
+    let (leads, _) = read_answered(known, &answers);
+    assert!(leads.iter().map(|lead| lead.has_opted_out).eq([true, false, true]));
+
+    let answers = ["do-not-call=sí", "may-be-called=nee", "left-out=*"];
+    assert_eq!(meanings(&["Sí", "nee", "fair"], &answers), ["unknown"; 3]);
+    let both = "Phone,Consent,DNC\n2025550143,Sí,no\n2025550144,Sí,Sí\n";
+    let (leads, _) = read_answered(both.as_bytes(), &["do-not-call=sí", "consent=sí"]);
+    assert_eq!((leads[0].consent_source.as_str(), leads[1].has_opted_out), ("Sí", true));
+
+    for rest in ["first\nsecond,Sí", "first, second,Sí"] {
+        let file = format!("Phone,Note,DNC\n2025550143,{rest}\n2025550144,,no\n");
+        let said = check(&file, &["do-not-call=sí"]).unwrap_err().to_string();
+        assert!(said.contains("a refusal"), "{said}");
+    }
 }
 
 // Goal: an unknown value gives no consent and opts nobody out, and an unknown title gives no consent.
@@ -546,7 +604,7 @@ fn an_unreadable_end_has_passed() {
 #[test]
 fn a_row_that_is_left_out_keeps_its_end() {
     let file = b"Phone,DNC,Consent ends\n2025550143,,2100-01-01\n2025550143,yes,\n2025550144,ask Bob,2100-01-01\n";
-    let (leads, remarks) = read_with(file, &[]).unwrap();
+    let (leads, remarks) = read_answered(file, &["left-out=ask Bob"]);
     let ends = utc_ms("2100-01-01T00:00Z".parse().unwrap());
     assert!(leads.iter().map(|lead| lead.consent_ends_utc_ms).eq([ends, 0, ends]));
     assert!(leads[0].is_notice);
@@ -560,14 +618,14 @@ fn a_row_that_is_left_out_keeps_its_end() {
 // Goal: 1.0 and 0.0 are a yes and a no, and no other number is.
 #[test]
 fn a_zero_fraction_does_not_matter() {
-    assert_eq!(["1.0", "1,00", "-1.0"].map(Meaning::of_do_not_call), [Meaning::Refusal; 3]);
+    assert_eq!(["1.0", "1,00", "-1.0"].map(Meaning::of_do_not_call), [Meaning::DoNotCall; 3]);
     assert_eq!(["0.0", "0,00"].map(Meaning::of_do_not_call), [Meaning::MayBeCalled; 2]);
-    assert_eq!(["10", "0.1", "1.05"].map(Meaning::of_do_not_call), [Meaning::Unreadable; 3]);
+    assert_eq!(["10", "0.1", "1.05"].map(Meaning::of_do_not_call), [Meaning::UnknownMark; 3]);
     assert_eq!(meanings(&["1.0", "0.0"], &[]), ["consent", "refusal"]);
     assert!(is_bare_no("0.0"));
 }
 
-// Goal: a status of a block list is a refusal, and a doubtful one leaves its lead out without opting anybody out.
+// Goal: a status of a block list is a refusal, and a doubtful one that is named as `left-out` opts nobody out.
 #[test]
 fn statuses_that_stop_calls() {
     for (status, has_opted_out, unclear_mark) in [
@@ -579,7 +637,7 @@ fn statuses_that_stop_calls() {
         ("unblocked", false, ""),
     ] {
         let file = format!("Phone,Status,DNC\n2025550143,{status},no\n");
-        let lead = read_with(file.as_bytes(), &[]).unwrap().0.remove(0);
+        let lead = read_answered(file.as_bytes(), &["left-out=*"]).0.remove(0);
         assert_eq!(
             (lead.has_opted_out, &*lead.unclear_mark),
             (has_opted_out, unclear_mark),

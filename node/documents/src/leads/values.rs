@@ -39,22 +39,30 @@ const REFUSALS: &str = "withdrawn revoked refused declined denied rejected cance
 /// A cell that begins with one of these gives no consent, although nobody need have refused.
 const LACKS: &str = "not none never null na unknown expired pending kein keine nicht unbekannt offen abgelaufen inconnu";
 
+/// A mark is a cell of a do-not-call column, or a status that speaks against a call. Of a row's marks, and of its consents,
+/// the meaning that stands last here counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Meaning {
     Consent,
-    /// In a do-not-call column.
+    /// Of a mark.
     MayBeCalled,
     NoConsent,
-    /// In a do-not-call column, or one of statuses. The lead is left out.
-    Unreadable,
+    /// Of a mark, and only if the user says so. An earlier lead is closed, and nobody opts out.
+    LeftOut,
+    /// The import stops.
+    UnknownMark,
     /// In a column of consents. The import stops.
     Unknown,
-    /// An earlier lead with this number opts out.
+    /// In a column of consents. An earlier lead with this number opts out.
     Refusal,
+    /// Of a mark. The person opts out.
+    DoNotCall,
 }
 
-/// The meanings that the user can give to a value.
-const NAMED: [Meaning; 3] = [Meaning::Consent, Meaning::Refusal, Meaning::NoConsent];
+/// The meanings that the user can give to a value in a column of consents.
+const OF_CONSENTS: [Meaning; 3] = [Meaning::Consent, Meaning::Refusal, Meaning::NoConsent];
+/// Those for a mark. They have words of their own, because a yes means the opposite there.
+const OF_MARKS: [Meaning; 3] = [Meaning::DoNotCall, Meaning::MayBeCalled, Meaning::LeftOut];
 
 impl Meaning {
     const fn word(self) -> &'static str {
@@ -62,19 +70,26 @@ impl Meaning {
             Self::Consent => "consent",
             Self::MayBeCalled => "may-be-called",
             Self::NoConsent => "no-consent",
-            Self::Unreadable => "unreadable",
+            Self::LeftOut => "left-out",
+            Self::UnknownMark => "unknown-mark",
             Self::Unknown => "unknown",
             Self::Refusal => "refusal",
+            Self::DoNotCall => "do-not-call",
         }
+    }
+
+    fn named(word: &str) -> Option<Self> {
+        let mut all = OF_CONSENTS.into_iter().chain(OF_MARKS);
+        all.find(|meaning| meaning.word().eq_ignore_ascii_case(word.trim()))
     }
 
     pub(super) fn of_do_not_call(text: &str) -> Self {
         if is_among(YES, text) || forbids(text) || is_real_date(text) {
-            Self::Refusal
+            Self::DoNotCall
         } else if is_dash(text) || is_among(NO, text) || is_among(ALLOWS, text) {
             Self::MayBeCalled
         } else {
-            Self::Unreadable
+            Self::UnknownMark
         }
     }
 
@@ -82,9 +97,9 @@ impl Meaning {
     pub(super) fn of_status(text: &str) -> Option<Self> {
         let is_doubtful = |part: &str| forbids(part) || is_among(DOUBTFUL_STATUSES, part);
         if forbids(text) {
-            Some(Self::Refusal)
+            Some(Self::DoNotCall)
         } else {
-            has_part(text, is_doubtful).then_some(Self::Unreadable)
+            has_part(text, is_doubtful).then_some(Self::UnknownMark)
         }
     }
 
@@ -104,6 +119,12 @@ impl Meaning {
             Self::Unknown
         }
     }
+}
+
+/// True for the MEANING of a `--value` that is about do-not-call columns and statuses, and so not about consents.
+#[must_use]
+pub fn is_meaning_of_marks(word: &str) -> bool {
+    Meaning::named(word).is_some_and(|meaning| OF_MARKS.contains(&meaning))
 }
 
 /// True for a cell that says only "no". Many systems say so of a consent that nobody has asked for yet.
@@ -180,11 +201,27 @@ fn is_dash(text: &str) -> bool {
     text.chars().all(|sign| matches!(sign, '-' | '–' | '—'))
 }
 
-/// The meanings that the user has given to values in columns of consents.
-#[derive(Debug)]
-pub(super) struct Named {
+/// The meanings that the user has given to the values of one kind of column.
+#[derive(Debug, Default)]
+struct Answers {
     whole: BTreeMap<String, Meaning>,
     beginnings: Vec<(String, Meaning)>,
+}
+
+impl Answers {
+    /// The meaning of the longest beginning that fits a folded text, and the rest of that text.
+    fn by_beginning<'a>(&self, lower: &'a str) -> Option<(Meaning, &'a str)> {
+        let fitting = self.beginnings.iter().filter(|(beginning, _)| lower.starts_with(beginning));
+        let (beginning, meaning) = fitting.max_by_key(|(beginning, _)| beginning.len())?;
+        Some((*meaning, &lower[beginning.len()..]))
+    }
+}
+
+/// The meanings that the user has given to values. An answer for consents says nothing about marks, nor the reverse.
+#[derive(Debug, Default)]
+pub(super) struct Named {
+    consents: Answers,
+    marks: Answers,
 }
 
 impl Named {
@@ -195,21 +232,28 @@ impl Named {
                 "name at most {VALUES_MAX} values; one that ends in * stands for all that begin like it"
             ));
         }
-        let mut named = Self { whole: BTreeMap::new(), beginnings: Vec::new() };
+        let mut named = Self::default();
         for text in texts {
             let (word, value) = text.split_once('=').unwrap_or_default();
-            let Some(meaning) =
-                NAMED.into_iter().find(|meaning| meaning.word().eq_ignore_ascii_case(word.trim()))
-            else {
+            let Some(meaning) = Meaning::named(word) else {
                 return Err(format!(
-                    "{} names no value; write MEANING=VALUE, with consent, refusal or no-consent",
+                    "{} names no value; write MEANING=VALUE, with consent, refusal or no-consent for a column of consents, \
+                     and do-not-call, may-be-called or left-out for a do-not-call column or a status",
                     quoted(text)
                 ));
             };
+            let answers =
+                if OF_MARKS.contains(&meaning) { &mut named.marks } else { &mut named.consents };
             let value = folded(value.trim());
             match value.strip_suffix('*') {
-                Some(beginning) => named.beginnings.push((beginning.to_owned(), meaning)),
-                None => _ = named.whole.insert(value, meaning),
+                Some(_) if meaning == Meaning::MayBeCalled => {
+                    return Err(format!(
+                        "{} ends in *, which could let somebody be called who has refused; name each whole value that is may-be-called",
+                        quoted(text)
+                    ));
+                }
+                Some(beginning) => answers.beginnings.push((beginning.to_owned(), meaning)),
+                None => _ = answers.whole.insert(value, meaning),
             }
         }
         Ok(named)
@@ -218,16 +262,37 @@ impl Named {
     /// A `*` stands only for unknown values, so it never turns a refusal into a consent.
     pub(super) fn meaning_of_consent(&self, text: &str) -> Meaning {
         let lower = folded(text);
-        let known = self.whole.get(&lower).copied().unwrap_or_else(|| Meaning::of_consent(text));
+        let whole = self.consents.whole.get(&lower).copied();
+        let known = whole.unwrap_or_else(|| Meaning::of_consent(text));
         if known != Meaning::Unknown {
             return known;
         }
-        let fitting = self.beginnings.iter().filter(|(beginning, _)| lower.starts_with(beginning));
-        match fitting.max_by_key(|(beginning, _)| beginning.len()) {
-            Some((beginning, Meaning::Consent)) if takes_back(&lower[beginning.len()..]) => known,
-            Some((_, meaning)) => *meaning,
+        match self.consents.by_beginning(&lower) {
+            Some((Meaning::Consent, rest)) if takes_back(rest) => known,
+            Some((meaning, _)) => meaning,
             None => known,
         }
+    }
+
+    pub(super) fn meaning_of_do_not_call(&self, text: &str) -> Meaning {
+        self.meaning_of_mark(text, Meaning::of_do_not_call(text))
+    }
+
+    /// `None` for a status that says nothing against a call, which no answer changes.
+    pub(super) fn meaning_of_status(&self, text: &str) -> Option<Meaning> {
+        Meaning::of_status(text).map(|known| self.meaning_of_mark(text, known))
+    }
+
+    /// No answer overrules a known word, so none lets a person be called who has clearly refused.
+    fn meaning_of_mark(&self, text: &str, known: Meaning) -> Meaning {
+        if known != Meaning::UnknownMark {
+            return known;
+        }
+        let lower = folded(text);
+        let whole = self.marks.whole.get(&lower).copied();
+        whole
+            .or_else(|| self.marks.by_beginning(&lower).map(|(meaning, _)| meaning))
+            .unwrap_or(known)
     }
 }
 
@@ -258,20 +323,28 @@ impl Tally {
         values
     }
 
-    /// Why the import must not begin.
+    /// Why the import must not begin. A question has one set of choices, so it is about consents or about marks.
     pub(super) fn doubt(&self) -> Option<FileError> {
-        let unknown = self.0.get(&Meaning::Unknown)?;
+        self.ask(Meaning::Unknown, "are consents", OF_CONSENTS)
+            .or_else(|| self.ask(Meaning::UnknownMark, "forbid calls", OF_MARKS))
+    }
+
+    fn ask(&self, about: Meaning, whether: &str, choices: [Meaning; 3]) -> Option<FileError> {
+        let unknown = self.0.get(&about)?;
         let told = unknown.iter().take(VALUES_TOLD);
         let told = told.map(|((title, text), count)| {
             format!("{} in column {} ({count} times)", quoted(text), quoted(title))
         });
         let more = if unknown.len() > VALUES_TOLD { ", and more" } else { "" };
         let told = told.collect::<Vec<_>>().join(", ");
-        let cause = format!("it is not clear whether these are consents: {told}{more}");
+        let cause = format!("it is not clear whether these {whether}: {told}{more}");
         let (title, text) = unknown.keys().next()?;
         let question = Question::new(Needs::Values, cause).column(title).value(text);
-        Some(question.choices(NAMED.map(Meaning::word)).advise(
-            "say what each means, with --value consent=VALUE, refusal=VALUE or no-consent=VALUE",
-        ))
+        let words = choices.map(Meaning::word);
+        let [first, second, third] = words;
+        let advice = format!(
+            "say what each means, with --value {first}=VALUE, {second}=VALUE or {third}=VALUE"
+        );
+        Some(question.choices(words).advise(&advice))
     }
 }
