@@ -17,6 +17,10 @@ const KEPT: &[(&str, &str)] = &[
         "erased-in-a-lone-sites-outside-talk",
         include_str!("../plans/erased-in-a-lone-sites-outside-talk.json"),
     ),
+    (
+        "announcement-to-a-dead-browser",
+        include_str!("../plans/announcement-to-a-dead-browser.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

@@ -324,7 +324,7 @@ pub(super) fn in_time(world: &mut World) {
                 None => is_well(world, *leg),
             };
             match length_ms(visit) {
-                Some(length) if can_go_on() => {
+                Some(length) if can_go_on() && !has_lost_line(world, *side, *leg) => {
                     if lasts > length + REPORT_MS_MAX {
                         let (state, step) = (&visit.state, &visit.walk.step);
                         world.wrong(format!("F1: {leg} is {state:?} at {step:?} for {lasts} ms"));
@@ -352,6 +352,13 @@ fn length_ms(visit: &Visit) -> Option<u64> {
         }
     };
     Some(sounds as u64 * SOUND_MS + end_ms)
+}
+
+/// True when the relay has closed the line of a caller's browser. Nothing is played to them until they name another.
+fn has_lost_line(world: &World, side: Side, id: LegId) -> bool {
+    let leg = machine_of(world, side).and_then(|machine| machine.legs().get(&id));
+    let Some((relay, session)) = leg.and_then(|leg| session_of(world, leg)) else { return false };
+    session.spec.line.as_ref().is_some_and(|line| !world.relays[relay].lines.contains_key(line))
 }
 
 /// True while a leg's owner, its relay and the log work together.
