@@ -21,6 +21,10 @@ const KEPT: &[(&str, &str)] = &[
         "announcement-to-a-dead-browser",
         include_str!("../plans/announcement-to-a-dead-browser.json"),
     ),
+    (
+        "copy-ends-a-leg-of-another-contest",
+        include_str!("../plans/copy-ends-a-leg-of-another-contest.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

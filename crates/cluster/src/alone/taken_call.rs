@@ -7,10 +7,13 @@ use tandem_routing::{
     name::Name,
     versions::{
         MERGED_CALLERS_SINCE, MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE,
+        SAFE_DEFAULTS_SINCE,
     },
 };
 
-use super::{Contest, Counted, Evidence, Figure, Merged, Past, Rows, Step, Sums, lane};
+use super::{
+    Contest, ContestOrigin, Counted, Evidence, Figure, Merged, Past, Rows, Step, Sums, lane,
+};
 use crate::{
     calls::leg::{Control, EndCause, Leg, LegRole, Owner},
     command::Rejection,
@@ -52,7 +55,11 @@ impl Machine {
         let Some(mut theirs) = rows.one::<Contest>()? else { return Ok(()) };
         if theirs.evidence == Evidence::Foreign {
             // The site may have hung up a phone that the majority had taken over, and ended its session.
+            let has_inherited = rows.one::<ContestOrigin>()?.is_some();
             self.overrule(&theirs, theirs.contact, events);
+            if has_inherited && self.header().machine_version >= SAFE_DEFAULTS_SINCE {
+                self.count_inherited_claim(theirs.contact);
+            }
             return Ok(());
         }
         let (id, legs, contact) = (theirs.contact, rows.all::<Leg>()?, rows.one::<Contact>()?);
