@@ -208,7 +208,7 @@ impl Core {
         }
         let is_taken = |next: &mut Successor| next.local.is_some() && next.local == leg.sip.stated;
         if let Some(next) = leg.common.media.successor.take_if(is_taken) {
-            leg.carry_message_over();
+            leg.carry_message_over(now);
             self.move_audio(now, leg, Destination::Successor(next), OldSession::Lingers);
         }
     }

@@ -9,7 +9,7 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use tandem_cluster::{
@@ -55,6 +55,8 @@ struct MovedMessage {
     serial: u32,
     /// The relay that has its words up to the move.
     from: Name,
+    /// Its last part can arrive until then, also behind the reply that its session has ended.
+    awaited_until: Instant,
 }
 
 /// What the owner keeps of a visit.
@@ -111,7 +113,7 @@ impl VisitSide {
     }
 
     /// True while parts of a recording are in no report yet.
-    pub(super) fn has_waiting_parts(&self) -> bool {
+    fn has_waiting_parts(&self) -> bool {
         self.waiting.iter().any(|(news, _)| matches!(news, VisitEvent::Recorded(_)))
     }
 
@@ -293,17 +295,19 @@ impl Leg {
     }
 
     /// Call this before the audio moves to another relay while the old one still runs.
-    pub(super) fn carry_message_over(&mut self) {
+    pub(super) fn carry_message_over(&mut self, now: Now) {
         let speaking = self.visit_view().filter(|view| view.is_amid_message);
         let from = self.media.relay.id.clone();
+        let awaited_until = now.instant + LAST_PART_WITHIN;
         self.visit.moved_message =
-            speaking.map(|view| MovedMessage { serial: view.play.serial, from });
+            speaking.map(|view| MovedMessage { serial: view.play.serial, from, awaited_until });
     }
 
-    /// True when the caller has left a relay amid the message that they are still speaking.
-    pub(super) fn has_moved_message(&self) -> bool {
-        let moved = self.visit.moved_message.as_ref();
-        moved.is_some_and(|moved| self.has_moved_message_from(&moved.from))
+    /// True while the log may lack words that the caller has spoken at the relay which they have left.
+    pub(super) fn has_moved_words_to_tell(&self, now: Now) -> bool {
+        let Some(moved) = &self.visit.moved_message else { return false };
+        self.has_moved_message_from(&moved.from)
+            && (now.instant < moved.awaited_until || self.visit.has_waiting_parts())
     }
 
     /// True when the caller has left this relay amid the message that they are still speaking.

@@ -195,15 +195,13 @@ impl Core {
             && let Some(next) = staying.and_then(|at| leg.line.spares.remove(at))
         {
             if leg.line.is_in_use {
-                leg.carry_message_over();
+                leg.carry_message_over(now);
             }
             return self.use_line(now, leg, next);
         }
         // The next owner would not ask the former relay for its part of a message. Each part that the log takes changes the
         // session, and the relay's reply leads here again.
-        let has_words_to_tell = leg.has_moved_message()
-            && (self.removals.awaits_first_answer(leg.id) || leg.visit.has_waiting_parts());
-        if has_words_to_tell {
+        if leg.has_moved_words_to_tell(now) {
             return;
         }
         let is_settled = leg.takeover.is_none() && leg.media.asking.is_none() && leg.is_judged();

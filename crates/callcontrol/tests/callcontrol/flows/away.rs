@@ -229,7 +229,8 @@ fn a_message_from_a_browser_goes_on_through_a_planned_stop() {
         assert_eq!(world.sounds_of(leg), "leave-a-message beep", "it {how}");
         assert!(world.hang_up_in_browser("vera"));
         world.run(2_000);
-        assert!(message_reaches_an_agent(&mut world).starts_with(&[1, 2, 3, 4, 5, 6, 7, 8, 9]));
+        let parts = message_reaches_an_agent(&mut world);
+        assert!(parts.starts_with(&[1, 2, 3, 4, 5, 6, 7, 8, 9]), "it {how}: {parts:?}");
         world.checks.visits.ended.last().unwrap().message.as_ref().unwrap().length_ms()
     });
     for moved_ms in [drained_ms, stopped_ms] {
