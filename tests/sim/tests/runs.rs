@@ -25,6 +25,10 @@ const KEPT: &[(&str, &str)] = &[
         "copy-ends-a-leg-of-another-contest",
         include_str!("../plans/copy-ends-a-leg-of-another-contest.json"),
     ),
+    (
+        "queued-and-contested-in-one-entry",
+        include_str!("../plans/queued-and-contested-in-one-entry.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

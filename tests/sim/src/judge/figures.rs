@@ -31,6 +31,8 @@ pub struct Figures {
     queued_uncontested: BTreeSet<ContactId>,
     unqueued_alone: BTreeSet<ContactId>,
     queued_alone: BTreeSet<ContactId>,
+    /// The cluster's contests before its last entry.
+    contested_before: BTreeSet<ContactId>,
     /// Calls that were contested under a machine version whose merge may be off by one for a consultation, for such a
     /// wait, or for a second end.
     contested_of_old: BTreeSet<ContactId>,
@@ -101,6 +103,9 @@ impl Figures {
                 Event::ContactEnqueued(contact) if machine.is_alone() => {
                     _ = self.queued_alone.insert(*contact)
                 }
+                Event::ContactEnqueued(contact) if self.began_in_queue(machine, *contact) => {
+                    _ = self.queued_uncontested.insert(*contact)
+                }
                 Event::ContactPlaced(contact) => _ = self.placed.insert(*contact),
                 Event::ContactTransferred { contact, .. } => {
                     *self.transfers.entry(*contact).or_default() += 1
@@ -109,6 +114,7 @@ impl Figures {
             }
         }
         if !machine.is_alone() {
+            self.contested_before = machine.contests().iter().map(|row| row.contact).collect();
             let is_late = |row: &&Contact| {
                 matches!(row.state, ContactState::Calling { .. })
                     && !row.is_placed()
@@ -117,6 +123,13 @@ impl Figures {
             self.calling_late =
                 machine.queue().contacts().iter().filter(is_late).map(|row| row.id).collect();
         }
+    }
+
+    /// True when this entry has contested a caller whom an earlier command had put into a queue.
+    fn began_in_queue(&self, machine: &Machine, contact: ContactId) -> bool {
+        let mut facts = machine.contests().get(&contact).into_iter().flat_map(|row| &row.withheld);
+        !self.contested_before.contains(&contact)
+            && facts.any(|(_, fact)| matches!(fact, Past::OfferedIn(Some(_))))
     }
 
     #[must_use]
