@@ -297,7 +297,8 @@ mod tests {
                 payload,
             };
             capture.take(now, Side::Said, audio);
-            if let Some(key) = event.filter(|_| press(covered).contains(&(number * 160))) {
+            let is_pressed = press(covered).contains(&(number * 160));
+            if is_pressed && let Some(key) = event {
                 capture.hears_a_key(now, Digit::from_char(key));
             }
             capture.handle_tick(now, &mut pieces);
