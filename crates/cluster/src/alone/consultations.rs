@@ -10,9 +10,9 @@ use tandem_routing::{
     versions::MERGED_FEATURES_SINCE,
 };
 
-use super::{Contest, Figure, Merged, Past, Sums};
+use super::{Contest, Figure, Merged, Past, Sums, lane};
 use crate::{
-    ids::{ContactId, OfferNumber, TenantId},
+    ids::{ContactId, OfferNumber, SiteId, TenantId},
     machine::Machine,
 };
 
@@ -74,6 +74,11 @@ impl Contest {
             }
         }
         found
+    }
+
+    /// True when the account has a consultation that began while this site served alone.
+    pub(super) fn has_consultation_from(&self, site: SiteId) -> bool {
+        self.consultations(0).iter().any(|noted| lane(site).contains(&noted.offer.0))
     }
 }
 

@@ -616,15 +616,16 @@ impl Machine {
         }
     }
 
-    /// The other site whose merge has brought this call and then broken off, and its absence. Its next try would take the
-    /// call for a new one, and count it again, if this account were gone.
+    /// The other site whose merge has brought this call or one of its consultations and then broken off, and its absence. Its
+    /// next try would take them for new ones, and count them again, if this account were gone.
     fn unfinished_merge_of(&self, row: &Contest) -> Option<(SiteId, Ordinal)> {
         if self.header().machine_version < MERGED_COURSE_SINCE {
             return None;
         }
         self.standbys.iter().filter(|other| other.site != row.site).find_map(|other| {
-            let is_new = other.merged.last()?.is_new(other.site, row.contact);
-            is_new.then_some((other.site, other.absence?.id))
+            let has_brought = other.merged.last()?.is_new(other.site, row.contact)
+                || self.minds_counted_ends() && row.has_consultation_from(other.site);
+            has_brought.then_some((other.site, other.absence?.id))
         })
     }
 

@@ -28,7 +28,7 @@ use tandem_routing::{
 use super::{
     Lone, Transport, UTC,
     both_sides::{come_back, hear_alone},
-    center, counted, cy, log_out, register_cy, set,
+    center, counted, cy, hear, log_out, register_cy, set, when_cut_off,
 };
 use crate::{
     callbacks::outbound_trunk,
@@ -378,6 +378,52 @@ fn a_consultation_that_ends_twice() {
     let (mut sim, mut lone, [caller, _]) = consultation_ended_at_the_cut("sales");
     lone.hears_bye(caller);
     come_back(lone, &mut sim);
+    let sums = counted(&sim.machine);
+    assert_eq!((sums.offered, sums.answered, sums.handled), (2, 2, 2));
+}
+
+// Goal: a lone site's consultation ends once, although its merge breaks off and another site's account replaces it before
+// the next try.
+#[test]
+fn a_consultation_outlasts_another_sites_merge() {
+    let mut sim = center();
+    when_cut_off(&mut sim, "fra", "serve");
+    log_out(&mut sim, &["amy", "bob"]);
+    let caller = sim.call(3);
+    sim.answer("cy").unwrap();
+    set(&mut sim, Kind::Agent, "bob", "site", "nyc");
+    sim.time += 1;
+    sim.bind(3, "bob", Transport::Udp).unwrap();
+    let as_state = Readiness::Ready;
+    sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
+    let mut nyc = Lone::begin(&sim, 3);
+    sim.lose(3, 1);
+    hear(&mut sim, caller, 2);
+    let mut fra = Lone::begin(&sim, 2);
+    sim.lose(2, 1);
+
+    hear_alone(&mut nyc, caller);
+    let ask = AgentRequest::Consult(Target::Queue(name("sales")));
+    nyc.decide(Command::Converse { contact: sim.leg(caller).contact, ask });
+    let colleague = nyc.copy.legs().iter().next_back().unwrap().clone();
+    let fact = Box::new(answered(&colleague, 3));
+    nyc.decide(Command::LegAnswered(LegFact { leg: colleague.id, epoch: colleague.epoch, fact }));
+    nyc.hears_bye(caller);
+    nyc.register(&mut sim);
+    nyc.entry(|copy| copy.close_copy(copy.now()));
+    sim.propose(3, nyc.past()).unwrap();
+    let steps = nyc.copy.live_steps();
+    for step in &steps[..steps.len() - 1] {
+        sim.propose(3, step.clone().into()).unwrap();
+    }
+
+    fra.hears_bye(caller);
+    fra.register(&mut sim);
+    fra.merge(&mut sim);
+    for step in steps {
+        sim.propose(3, step.into()).unwrap();
+    }
+    super::settle(&mut sim);
     let sums = counted(&sim.machine);
     assert_eq!((sums.offered, sums.answered, sums.handled), (2, 2, 2));
 }
