@@ -116,9 +116,22 @@ impl Machine {
         if !moves_notes && let Some(open) = shifted {
             self.carry_teams_over(open.start);
         }
+        if shifted.is_some() && self.queue.goes_by(SAFE_DEFAULTS_SINCE) {
+            self.empty_stored_times(running, begins);
+        }
         self.drop_old_team_intervals();
         self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
         self.open_quarter.commit();
+    }
+
+    /// A corrected clock may have returned to an interval that is stored already. It will be written again, but not the blocks
+    /// that are empty by then. Their old times would stay, and agents, breaks and sites would disagree.
+    fn empty_stored_times(&mut self, start: ClusterTime, begins: UtcMillis) {
+        for subject in [Subject::Site, Subject::Agent, Subject::Break] {
+            let place = Place { subject, grain: Grain::Quarter, begins, start };
+            let (key, value) = place.empty_block(self.group, self.now());
+            self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
+        }
     }
 
     /// A command that sets the clock ends the running interval. It is written at once, because a break that the entry's next

@@ -181,6 +181,34 @@ fn time_stays_with_its_team_when_the_clock_returns() {
     }
 }
 
+// Goal: an agent's breaks add up to their time not ready, although the clock returns to a beginning of the quarter that was
+// stored while the break ran.
+#[test]
+fn a_stored_beginning_of_a_break_is_replaced() {
+    let mut center = Center::new();
+    let began = center.sim.time;
+    let set_readiness =
+        |to| Command::Queue(QueueCommand::SetReadiness { tenant: TENANT, agent: name("amy"), to });
+    let correct_clock = |center: &mut Center, behind_ms: u64| {
+        center.sim.time += 10_000;
+        let utc = UtcMillis(START_MS + center.sim.time - began - behind_ms);
+        center.propose(Command::Queue(QueueCommand::AnchorWall { utc })).unwrap();
+    };
+    // Bob's time makes sure that the agents' block is written each time.
+    let as_state = Readiness::Ready;
+    center.sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
+    center.propose(set_readiness(Readiness::NotReady(Some(name("lunch"))))).unwrap();
+    center.sim.time += Grain::Quarter.ms();
+    center.propose(Command::ExpireDue).unwrap();
+    correct_clock(&mut center, 1_000);
+    center.propose(set_readiness(Readiness::Ready)).unwrap();
+    correct_clock(&mut center, 0);
+    center.sim.time += Grain::Quarter.ms();
+    center.propose(Command::ExpireDue).unwrap();
+    let not_ready_ms = center.agent_times_ms(|sums| sums.not_ready.0)["amy/north"];
+    assert_eq!(center.breaks_ms()["lunch/amy/north"], not_ready_ms);
+}
+
 // Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.
 #[test]
 fn a_record_keeps_its_team() {
