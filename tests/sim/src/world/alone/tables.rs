@@ -53,8 +53,10 @@ pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String>
                 && row.key.ends_with(&contact_bytes(*call))
         })
     };
-    let calls =
-        cluster.contests().iter().filter(|row| row.step == Step::Merged).map(|row| row.contact);
+    // Another site's merge may just have brought the same call, and its account may have been kept.
+    let site = copy.stint().expect("a copy has a stint").site;
+    let merged = cluster.contests().iter().filter(|row| row.step == Step::Merged);
+    let calls = merged.filter(|row| row.site == site).map(|row| row.contact);
     let mut wrong = Vec::new();
     for call in
         calls.filter(has_just_come).filter(|call| parties(copy, *call) == parties(cluster, *call))
