@@ -29,6 +29,7 @@ const KEPT: &[(&str, &str)] = &[
         "queued-and-contested-in-one-entry",
         include_str!("../plans/queued-and-contested-in-one-entry.json"),
     ),
+    ("two-sites-bring-one-voicemail", include_str!("../plans/two-sites-bring-one-voicemail.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),
