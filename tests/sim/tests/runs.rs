@@ -30,6 +30,10 @@ const KEPT: &[(&str, &str)] = &[
         include_str!("../plans/queued-and-contested-in-one-entry.json"),
     ),
     ("two-sites-bring-one-voicemail", include_str!("../plans/two-sites-bring-one-voicemail.json")),
+    (
+        "copy-answers-past-the-majority",
+        include_str!("../plans/copy-answers-past-the-majority.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

@@ -382,7 +382,7 @@ impl Machine {
     }
 
     /// Takes the majority's contests out of a new copy. A replica that has heard of its own site's absence has the numbers that
-    /// the majority has leapt to, and the site must ask with lower ones.
+    /// the majority has leapt to, and the site must ask and answer with lower ones.
     pub(super) fn leave_contests(&mut self, site: SiteId) -> Vec<Contest> {
         let own = self.contests.iter().filter(|row| self.is_with_standby(row, site));
         let is_majoritys =
@@ -393,6 +393,8 @@ impl Machine {
                 if let Some(mut dialog) = row.dialog() {
                     dialog.local_cseq_reserved =
                         dialog.local_cseq_reserved.saturating_sub(Leap::MAJORITY.numbers);
+                    dialog.sdp_version_reserved =
+                        dialog.sdp_version_reserved.saturating_sub(Leap::MAJORITY.numbers.into());
                     row.records.set_dialog(&dialog);
                 }
             });
