@@ -34,6 +34,7 @@ const KEPT: &[(&str, &str)] = &[
         "copy-answers-past-the-majority",
         include_str!("../plans/copy-answers-past-the-majority.json"),
     ),
+    ("answer-between-two-tries", include_str!("../plans/answer-between-two-tries.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

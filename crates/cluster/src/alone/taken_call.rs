@@ -89,7 +89,10 @@ impl Machine {
         let is_spent = !claim.is_live
             && merged.tries > 0
             && (theirs.withheld.iter().all(|(of, _)| *of < merged.tries)
-                || self.was_overruled_when_over(&theirs, merged));
+                || self.was_decided_when_over(&theirs, merged));
+        if is_spent {
+            self.add_later_facts(&theirs, merged);
+        }
         let has_queued_only_here = contact.is_none() && self.has_queued_only_here(&theirs);
         let knows_less =
             has_queued_only_here && !claim.is_live && claim.evidence != Evidence::Heard
@@ -185,12 +188,27 @@ impl Machine {
         Ok(())
     }
 
-    /// True when an earlier try has kept our account in place of this one, whose call was over by then. An answer that an
+    /// True when an earlier try has chosen between our account and this one, whose call was over by then. An answer that an
     /// agent has saved there since does not reopen that decision, because the site's figures of the end are gone.
-    fn was_overruled_when_over(&self, theirs: &Contest, merged: Merged) -> bool {
+    fn was_decided_when_over(&self, theirs: &Contest, merged: Merged) -> bool {
         self.minds_counted_ends()
             && theirs.talks.iter().all(|(of, _)| *of < merged.tries)
-            && self.contests.get(&theirs.contact).is_some_and(|ours| ours.step != Step::Merged)
+            && self.contests.contains(&theirs.contact)
+    }
+
+    /// Adds such answers to an account that a merge has brought, and that still waits for another site.
+    fn add_later_facts(&mut self, theirs: &Contest, merged: Merged) {
+        let Some(ours) = self.contests.get(&theirs.contact).filter(|row| row.step == Step::Merged)
+        else {
+            return;
+        };
+        // A try that has broken off may have added them already.
+        let is_new =
+            |noted: &&(u32, Past)| noted.0 >= merged.tries && !ours.withheld.contains(noted);
+        let later: Vec<_> = theirs.withheld.iter().filter(is_new).cloned().collect();
+        if !later.is_empty() {
+            self.contests.update(&theirs.contact, |row| row.withheld.extend(later));
+        }
     }
 
     /// An agent who is the caller of this contact may be ready here, and would be offered their own call.
