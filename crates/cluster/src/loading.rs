@@ -40,6 +40,7 @@ impl Machine {
         rest.queue = queue.queue;
         rest.name_those_apart();
         rest.name_former_clocks();
+        rest.name_open_quarter();
         let in_force = rest.header().machine_version;
         rest.queue.go_by(in_force);
         rest

@@ -199,7 +199,7 @@ machine_tables! {
             webhooks: Webhook { alone: Read, erasure: NoCaller, index: Plain, call: None },
             web_addresses: WebAddress { alone: Read, erasure: NoCaller, index: Plain, call: None },
             version_authors: VersionAuthors { alone: Read, erasure: NoCaller, index: Plain, call: None },
-            open_quarter: OpenQuarter { alone: LeftOut, erasure: NoCaller, index: Plain, call: None },
+            open_quarter: OpenQuarter { alone: Local, erasure: NoCaller, index: Plain, call: None },
             number_intervals: NumberInterval { alone: Added, erasure: NoCaller, index: Plain, call: None },
             passages: Passage { alone: Merged, erasure: Passing, index: Plain, call: Some(Whole, Removed, Untold) },
             erasures: Erasure { alone: Read, erasure: Passing, index: Plain, call: None },
@@ -555,6 +555,7 @@ impl Machine {
         self.index = self.index_of_tables();
         self.name_those_apart();
         self.name_former_clocks();
+        self.name_open_quarter();
     }
 
     /// True when the indexes are those that the rows give: a check for tests and simulation.

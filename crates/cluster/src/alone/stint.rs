@@ -178,6 +178,7 @@ impl Machine {
             .map(|row| (row.site, row.epoch))
             .expect("a standby is a member");
         copy.queue.begin_entry(start.time);
+        copy.keep_running_quarter();
         copy.queue.put_off_matching();
         let id = copy.standbys.get(&site).map(|row| row.first_at(copy.now())).unwrap_or_default();
         copy.queue.number_from(id);

@@ -264,8 +264,11 @@ impl Machine {
         let row = self.agent_of_member(agent.tenant, &agent.member)?;
         let id = row.id;
         let site = self.queue.sites().get(&row.site).map(|site| site.name.clone());
-        let own = self.done_in(id, start, self.queue.interval_end(start));
-        let taken = self.queue.take_idle_time_back(id, start, excess, &own);
+        let mut taken = AgentInterval::default();
+        for (start, own) in self.done_in_past_quarter(id, start) {
+            let rest = Millis(excess.0 - time_at_work(&taken).0);
+            taken.add(&self.queue.take_idle_time_back(id, start, rest, &own));
+        }
         Some(Correction {
             tenant: agent.tenant,
             member: agent.member.clone(),
@@ -273,6 +276,22 @@ impl Machine {
             available: taken.available,
             not_ready: taken.not_ready,
         })
+    }
+
+    /// What an agent has done in a quarter that is over, under each beginning that it has. `start` is the one by today's
+    /// clock, which may have been corrected since the quarter began.
+    fn done_in_past_quarter(
+        &self,
+        id: AgentId,
+        start: ClusterTime,
+    ) -> Vec<(ClusterTime, AgentInterval)> {
+        let quarter = self.queue.quarter_of(start);
+        let others =
+            self.former_starts(start).filter(|other| self.queue.quarter_of(*other) == quarter);
+        let ends =
+            others.map(|other| (other, other)).chain([(start, self.queue.interval_end(start))]);
+        let parts = ends.map(|(start, end)| (start, self.done_in(id, start, end)));
+        parts.filter(|(_, sums)| !sums.is_empty()).collect()
     }
 
     /// By how much both sides' times of an agent exceed their quarter. `None` if the cluster has no figures to compare.
@@ -285,8 +304,10 @@ impl Machine {
             (self.done_in(id, open.start, self.now()), here_ms.max(worked.passed.0))
         } else {
             let (start, is_kept) = self.interval_of_past(worked.quarter, open);
-            let end = self.queue.interval_end(start);
-            (is_kept.then(|| self.done_in(id, start, end))?, INTERVAL_MS)
+            let mut sums = AgentInterval::default();
+            let parts = is_kept.then(|| self.done_in_past_quarter(id, start))?;
+            parts.iter().for_each(|(_, part)| sums.add(part));
+            (sums, INTERVAL_MS)
         };
         let ours = time_at_work(&ours);
         let claimed = agent.off

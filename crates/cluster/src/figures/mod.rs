@@ -78,7 +78,9 @@ impl Machine {
     pub fn open_blocks(&self, subject: Subject, now: ClusterTime) -> Option<(Place, Blocks)> {
         let OpenQuarter { start, begins, .. } = self.open_quarter()?;
         let place = Place { subject, grain: Grain::Quarter, begins, start };
-        Some((place, self.blocks(place, now.min(start + Millis(INTERVAL_MS)))))
+        // A corrected clock may have put its end off.
+        let end = self.queue.interval_end(start).max(start + Millis(INTERVAL_MS));
+        Some((place, self.blocks(place, now.min(end))))
     }
 
     /// Writes the quarters that are over. It runs before an entry's commands because time has passed, and after them
@@ -116,21 +118,31 @@ impl Machine {
         if !moves_notes && let Some(open) = shifted {
             self.carry_teams_over(open.start);
         }
-        if shifted.is_some() && self.queue.goes_by(SAFE_DEFAULTS_SINCE) {
-            self.empty_stored_times(running, begins);
-        }
         self.drop_old_team_intervals();
-        self.open_quarter.insert(OpenQuarter { start: running, begins, backlog });
-        self.open_quarter.commit();
+        self.put_open_quarter(OpenQuarter { start: running, begins, backlog });
     }
 
-    /// A corrected clock may have returned to an interval that is stored already. It will be written again, but not the blocks
-    /// that are empty by then. Their old times would stay, and agents, breaks and sites would disagree.
-    fn empty_stored_times(&mut self, start: ClusterTime, begins: UtcMillis) {
-        for subject in [Subject::Site, Subject::Agent, Subject::Break] {
-            let place = Place { subject, grain: Grain::Quarter, begins, start };
-            let (key, value) = place.empty_block(self.group, self.now());
-            self.history_rows.push(RowChange { key, value: Some(value), was: Was::Present });
+    fn put_open_quarter(&mut self, open: OpenQuarter) {
+        self.open_quarter.insert(open);
+        self.open_quarter.commit();
+        self.name_open_quarter();
+    }
+
+    /// The queue keeps the open interval's beginning when the clock is corrected.
+    pub(crate) fn name_open_quarter(&mut self) {
+        self.queue.name_open_quarter(self.open_quarter().map(|open| (open.start, open.begins)));
+    }
+
+    /// A lone site's new copy goes on in the cluster's interval, if that still runs. Earlier ones are the cluster's to write.
+    pub(crate) fn keep_running_quarter(&mut self) {
+        let runs = |open: &OpenQuarter| {
+            self.queue.goes_by(SAFE_DEFAULTS_SINCE) && open.start == self.queue.interval()
+        };
+        if let Some(open) = self.open_quarter().filter(runs) {
+            self.put_open_quarter(OpenQuarter { backlog: None, ..open });
+        } else {
+            self.open_quarter.clear();
+            self.name_open_quarter();
         }
     }
 
@@ -149,8 +161,7 @@ impl Machine {
             && let Some(begins) = self.queue.quarter_of(open.start)
             && begins != open.begins
         {
-            self.open_quarter.insert(OpenQuarter { begins, ..open });
-            self.open_quarter.commit();
+            self.put_open_quarter(OpenQuarter { begins, ..open });
         }
     }
 
@@ -182,8 +193,7 @@ impl Machine {
             self.write_quarter(start, begins, next.unwrap_or(end).min(start + Millis(INTERVAL_MS)));
             backlog = next.map(|next| (next, end));
         }
-        self.open_quarter.insert(OpenQuarter { backlog, ..open });
-        self.open_quarter.commit();
+        self.put_open_quarter(OpenQuarter { backlog, ..open });
     }
 
     pub(crate) fn write_quarter(

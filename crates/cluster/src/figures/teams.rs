@@ -92,9 +92,8 @@ impl Machine {
         }
     }
 
-    /// The other beginnings that the running interval may have had, and to which a corrected clock may return. They are
-    /// whole seconds.
-    fn former_starts(&self, running: ClusterTime) -> impl Iterator<Item = ClusterTime> {
+    /// The other beginnings that an interval may have had, and to which a corrected clock may return. They are whole seconds.
+    pub(crate) fn former_starts(&self, running: ClusterTime) -> impl Iterator<Item = ClusterTime> {
         let is_minded = self.header().machine_version >= RETURNED_TEAMS_SINCE;
         let first = running.0.saturating_sub(INTERVAL_OFF_MS).next_multiple_of(1_000);
         let seconds = (first..running.0 + INTERVAL_OFF_MS).step_by(1_000).map(ClusterTime);

@@ -181,10 +181,9 @@ fn time_stays_with_its_team_when_the_clock_returns() {
     }
 }
 
-// Goal: an agent's breaks add up to their time not ready, although the clock returns to a beginning of the quarter that was
-// stored while the break ran.
+// Goal: a break that began before the quarter counts whole, although the clock is corrected back and forth around its end.
 #[test]
-fn a_stored_beginning_of_a_break_is_replaced() {
+fn a_corrected_clock_takes_no_second_off_a_break() {
     let mut center = Center::new();
     let began = center.sim.time;
     let set_readiness =
@@ -206,7 +205,8 @@ fn a_stored_beginning_of_a_break_is_replaced() {
     center.sim.time += Grain::Quarter.ms();
     center.propose(Command::ExpireDue).unwrap();
     let not_ready_ms = center.agent_times_ms(|sums| sums.not_ready.0)["amy/north"];
-    assert_eq!(center.breaks_ms()["lunch/amy/north"], not_ready_ms);
+    let lasted_ms = Grain::Quarter.ms() + 10_000;
+    assert_eq!((center.breaks_ms()["lunch/amy/north"], not_ready_ms), (lasted_ms, lasted_ms));
 }
 
 // Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.

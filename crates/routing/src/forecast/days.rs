@@ -212,6 +212,7 @@ impl State {
         copy.work = Table::default();
         copy.queue_intervals = Table::default();
         copy.name_former_clocks(Vec::new());
+        copy.name_open_quarter(None);
         copy.counters.wall = Some(WallAnchor { at: self.now(), utc: script.begins });
         self.agents.iter().for_each(|row| copy.agents.insert(like(row, row.id, row.name.clone())));
         let mut names = Vec::new();

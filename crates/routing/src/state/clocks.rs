@@ -3,6 +3,8 @@
 //! The cluster's time stands still while all nodes are down, and afterwards its clock is set. The time between two such
 //! settings is an era. Each era has its own clock, and no interval of the statistics reaches from one into the next.
 
+use std::ops::Range;
+
 use super::State;
 use crate::{
     entity::{WallAnchor, interval_of},
@@ -23,10 +25,28 @@ fn reading_ms(clock: WallAnchor, at: ClusterTime) -> u64 {
     at.0.saturating_add(clock.utc.0).saturating_sub(clock.at.0)
 }
 
+/// When a clock says this time.
+fn moment_of(clock: WallAnchor, utc_ms: u64) -> ClusterTime {
+    ClusterTime(utc_ms.saturating_add(clock.at.0).saturating_sub(clock.utc.0))
+}
+
 impl State {
     /// Tells the queue what the clock said at the end of each earlier era, the oldest first. The cluster stores that.
     pub fn name_former_clocks(&mut self, clocks: Vec<WallAnchor>) {
         self.former_clocks = clocks;
+    }
+
+    /// Tells the queue when the open interval began, and which quarter of an hour it is. The cluster stores that.
+    pub const fn name_open_quarter(&mut self, open: Option<(ClusterTime, UtcMillis)>) {
+        self.open_quarter = open;
+    }
+
+    /// The open interval's beginning, and when the corrected clock says that its quarter begins and ends. `None` if the
+    /// clock has been set since.
+    fn open_quarter_by_clock(&self) -> Option<(ClusterTime, Range<ClusterTime>)> {
+        let (start, begins) = self.open_quarter.filter(|_| self.goes_by(SAFE_DEFAULTS_SINCE))?;
+        let clock = self.counters.wall.filter(|_| self.clock_set_at() <= Some(start))?;
+        Some((start, moment_of(clock, begins.0)..moment_of(clock, begins.0 + INTERVAL_MS)))
     }
 
     fn former_clocks(&self) -> &[WallAnchor] {
@@ -69,9 +89,24 @@ impl State {
         }
     }
 
-    /// The beginning of the interval that a time is in.
+    /// The beginning of the interval that a time is in. A correction of the clock moves the open interval's end, and not its
+    /// beginning, because its figures are stored under that.
     #[must_use]
     pub fn interval_at(&self, at: ClusterTime) -> ClusterTime {
+        match self.open_quarter_by_clock() {
+            Some((start, quarter)) if (start..quarter.end).contains(&at) => start,
+            // The clock now says that the quarter began earlier, but the interval before has counted that time.
+            Some((start, quarter))
+                if (quarter.start..start).contains(&at)
+                    && self.clock_set_at() < Some(quarter.start) =>
+            {
+                self.interval_by_clock(ClusterTime(quarter.start.0.saturating_sub(1)))
+            }
+            _ => self.interval_by_clock(at),
+        }
+    }
+
+    fn interval_by_clock(&self, at: ClusterTime) -> ClusterTime {
         let era = self.era_at(at);
         let (Some(clock), true) = (era.clock, self.goes_by(CLOCK_SINCE)) else {
             return era.began.unwrap_or_else(|| interval_of(at));
@@ -98,6 +133,12 @@ impl State {
     /// When the quarter of an interval is over. The first interval of an era begins in the middle of one.
     #[must_use]
     pub fn interval_end(&self, start: ClusterTime) -> ClusterTime {
+        if let Some((open, quarter)) = self.open_quarter_by_clock()
+            && open == start
+            && start < quarter.end
+        {
+            return self.interval_by_clock(quarter.end);
+        }
         let latest = start + Millis(INTERVAL_MS);
         let is_first = self.era_at(start).began.unwrap_or(ClusterTime(0)) == start;
         let next = self.interval_at(latest);
@@ -119,7 +160,7 @@ impl State {
         let era =
             self.era(self.former_clocks().iter().take_while(|clock| clock.utc <= utc).count());
         let clock = era.clock?;
-        let moment = ClusterTime(utc.0.saturating_add(clock.at.0).saturating_sub(clock.utc.0));
+        let moment = moment_of(clock, utc.0);
         Some(era.began.map_or(moment, |began| moment.max(began)))
     }
 }

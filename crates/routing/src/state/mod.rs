@@ -30,7 +30,7 @@ use crate::{
     settings::{Extras, Kind},
     table::{MACHINE_VERSION, Table},
     tables,
-    time::ClusterTime,
+    time::{ClusterTime, UtcMillis},
     versions::BREAK_SINCE,
 };
 
@@ -76,6 +76,8 @@ tables! {
         steps_left: usize,
         rules: Rules,
         former_clocks: Vec<WallAnchor>,
+        /// The beginning of the cluster's open interval, and its quarter of an hour.
+        open_quarter: Option<(ClusterTime, UtcMillis)>,
     }
 }
 

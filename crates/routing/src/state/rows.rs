@@ -57,6 +57,7 @@ impl State {
             steps_left: self.steps_left,
             rules: self.rules,
             former_clocks: self.former_clocks.clone(),
+            open_quarter: self.open_quarter,
         })
     }
 

@@ -22,7 +22,7 @@ use tandem_routing::{
     name::CallerNumber,
     settings::{Kind, Value},
     table::{TableTag, table_byte},
-    time::{ClusterTime, Millis},
+    time::{ClusterTime, Millis, UtcMillis},
 };
 
 use super::{
@@ -210,6 +210,44 @@ fn work_takes_the_place_of_stored_idle_time() {
     }
 }
 
+/// Ten seconds into the second quarter cy takes a break, and the clock is put back by two seconds.
+fn correct_the_clock() -> Sim {
+    let mut sim = center();
+    while sim.time < INTERVAL_MS + 10_000 {
+        sim.time += 5_000;
+        sim.propose(1, Command::ExpireDue).unwrap();
+    }
+    sim.queue(take_break()).unwrap();
+    sim.queue(QueueCommand::AnchorWall { utc: UtcMillis(UTC.0 + sim.time - 2_000) }).unwrap();
+    sim.propose(3, Command::StopNode).unwrap();
+    sim
+}
+
+// Goal: an agent's time counts once and whole, although the clock was corrected in the quarter in which the stint begins.
+#[test]
+fn a_stint_under_a_corrected_clock() {
+    let mut sim = correct_the_clock();
+    let mut lone = Lone::begin(&sim, 3);
+    pass_at_both(&mut sim, &mut lone, 30_000);
+    come_back(lone, &mut sim);
+    let own = time_of_cy(&sim);
+    assert_eq!((own.available, own.not_ready), (Millis(10_000), Millis(30_000)));
+}
+
+// Goal: the same holds if that quarter is over at the merge.
+#[test]
+fn a_past_quarter_under_a_corrected_clock() {
+    let mut sim = correct_the_clock();
+    let mut lone = Lone::begin(&sim, 3);
+    pass_at_both(&mut sim, &mut lone, INTERVAL_MS);
+    come_back(lone, &mut sim);
+    let (state, mut sums) = (sim.machine.queue(), AgentInterval::default());
+    let second = Some(UtcMillis(UTC.0 + INTERVAL_MS));
+    let rows = state.agent_intervals().iter().filter(|row| row.agent == cy(&sim.machine));
+    rows.filter(|row| state.quarter_of(row.start) == second).for_each(|row| sums.add(row));
+    assert_eq!((sums.available, sums.not_ready), (Millis(10_000), Millis(INTERVAL_MS - 10_000)));
+}
+
 fn log_cy_in() -> Command {
     let as_state = Readiness::Ready;
     Command::Queue(QueueCommand::LogIn { tenant: TENANT, agent: name("cy"), as_state })
@@ -348,20 +386,26 @@ fn an_outcome_between_two_tries() {
     assert_eq!((sums.offered, sums.abandoned + sums.ended_waiting), (1, 1));
 }
 
+/// Cy talks with a caller at nyc, and bob is ready there. Returns the caller's leg.
+fn cy_talks_beside_bob(sim: &mut Sim) -> LegId {
+    log_out(sim, &["amy", "bob"]);
+    let caller = sim.call(3);
+    sim.answer("cy").unwrap();
+    set(sim, Kind::Agent, "bob", "site", "nyc");
+    sim.time += 1;
+    sim.bind(3, "bob", Transport::Udp).unwrap();
+    let as_state = Readiness::Ready;
+    sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
+    caller
+}
+
 /// The cluster ends cy's consultation with this queue before it notices the cut. Also returns the legs of the caller, and
 /// of bob who has answered it.
 fn consultation_ended_at_the_cut(queue: &str) -> (Sim, Lone, [LegId; 2]) {
     let mut sim = center();
     set(&mut sim, Kind::Queue, "help", "strategy", "longest-idle");
     set(&mut sim, Kind::Agent, "bob", "queues", Value::List(vec![queue.into()]));
-    log_out(&mut sim, &["amy", "bob"]);
-    let caller = sim.call(3);
-    sim.answer("cy").unwrap();
-    set(&mut sim, Kind::Agent, "bob", "site", "nyc");
-    sim.time += 1;
-    sim.bind(3, "bob", Transport::Udp).unwrap();
-    let as_state = Readiness::Ready;
-    sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
+    let caller = cy_talks_beside_bob(&mut sim);
     let ask = AgentRequest::Consult(Target::Queue(name(queue)));
     sim.propose(1, Command::Converse { contact: sim.leg(caller).contact, ask }).unwrap();
     let colleague = sim.machine.legs().iter().next_back().unwrap().id;
@@ -388,14 +432,7 @@ fn a_consultation_that_ends_twice() {
 fn a_consultation_outlasts_another_sites_merge() {
     let mut sim = center();
     when_cut_off(&mut sim, "fra", "serve");
-    log_out(&mut sim, &["amy", "bob"]);
-    let caller = sim.call(3);
-    sim.answer("cy").unwrap();
-    set(&mut sim, Kind::Agent, "bob", "site", "nyc");
-    sim.time += 1;
-    sim.bind(3, "bob", Transport::Udp).unwrap();
-    let as_state = Readiness::Ready;
-    sim.queue(QueueCommand::LogIn { tenant: TENANT, agent: name("bob"), as_state }).unwrap();
+    let caller = cy_talks_beside_bob(&mut sim);
     let mut nyc = Lone::begin(&sim, 3);
     sim.lose(3, 1);
     hear(&mut sim, caller, 2);
