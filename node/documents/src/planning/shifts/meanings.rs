@@ -41,6 +41,11 @@ fn has_one_of(words: &str, text: &str) -> bool {
     is_one_of(words, &plain(text)) || own.any(|word| is_one_of(words, &word.to_lowercase()))
 }
 
+/// True for an empty cell, or a dash in its place. Other signs, and words in brackets, say something.
+pub(super) fn is_blank(text: &str) -> bool {
+    text.chars().all(|sign| sign.is_whitespace() || "-–—".contains(sign))
+}
+
 fn speaks_of_work(text: &str) -> bool {
     has_one_of(WORK, text) || has_one_of(SHIFT_WORDS, text)
 }
@@ -117,7 +122,7 @@ impl Meanings {
             }
             None if is_one_of(CANCELLED, &plain(text)) => Ok(Meaning::Cancelled),
             None if is_time_off(text)? => Ok(Meaning::TimeOff),
-            None if plain(text).is_empty() || speaks_of_work(text) => Ok(Meaning::Work),
+            None if is_blank(text) || speaks_of_work(text) => Ok(Meaning::Work),
             None => Err(ask(format!("the activity {} is not known", quoted(text)), text)),
         }
     }
@@ -127,7 +132,7 @@ impl Meanings {
         let word = plain(text);
         match self.given(text) {
             Some(meaning) => Ok(meaning),
-            None if word.is_empty() || is_one_of(CONFIRMED, &word) => Ok(Meaning::Work),
+            None if is_blank(text) || is_one_of(CONFIRMED, &word) => Ok(Meaning::Work),
             None if is_one_of(CANCELLED, &word) => Ok(Meaning::Cancelled),
             None if is_one_of(TIME_OFF, &word) => Ok(Meaning::TimeOff),
             None => Err(ask(format!("the status {} is not known", quoted(text)), text)),

@@ -2,7 +2,7 @@
 
 use super::{
     Entries, People,
-    meanings::{CANCELLED, Meanings, TIME_OFF, is_one_of},
+    meanings::{CANCELLED, Meanings, TIME_OFF, is_blank, is_one_of},
     rows::{Row, Rows, Written, no_time},
 };
 use crate::{
@@ -133,7 +133,7 @@ fn check_the_others(
         for line in lines {
             let text = cell(line, Some(at));
             let word = plain(text);
-            let is_set = is_flag && !word.is_empty() && !is_one_of("no n false 0 nein", &word);
+            let is_set = is_flag && !is_blank(text) && !is_one_of("no n false 0 nein", &word);
             let role = if is_set || is_one_of(CANCELLED, &word) {
                 STATUS
             } else if !has_activity && is_one_of(TIME_OFF, &word) {

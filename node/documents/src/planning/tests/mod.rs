@@ -253,6 +253,8 @@ fn shifts_in_tables() {
         ("amy,2027-01-11,9:00,5:00,", "would last 20 hours"),
         ("amy,,08:00,09:00,", "line 2 has no date"),
         ("amy,2027-01-11,08:00,09:00,yoga", "\"yoga\" is not known"),
+        ("amy,2027-01-11,08:00,09:00,[yoga]", "\"[yoga]\" is not known"),
+        ("amy,2027-01-11,08:00,09:00,?", "\"?\" is not known"),
         ("twin,2027-01-11,08:00,09:00,", "several agents"),
         ("amy,,2027-01-11 08:00,2027-01-13 09:00,", "more than a day"),
         ("zed,2027-01-11,08:00,09:00,", "names no agent, but \"zed\""),
@@ -260,6 +262,18 @@ fn shifts_in_tables() {
         let said = roster(&format!("agent,date,start,end,activity|{row}")).unwrap_err();
         assert!(said.contains(cause), "{row}: {said}");
     }
+}
+
+// Goal: a status in brackets or a tick is not taken for an empty cell, and a dash is.
+#[test]
+fn a_status_in_brackets() {
+    let with = |status| {
+        roster(&format!("agent,date,start,end,status|amy,2027-01-11,08:00,16:00,{status}"))
+    };
+    assert!(with("(unconfirmed)").unwrap_err().contains("\"(unconfirmed)\" is not known"));
+    assert!(with("-").is_ok());
+    let said = roster("agent,date,start,end,Cancelled|amy,2027-01-11,08:00,16:00,✓").unwrap_err();
+    assert!(said.contains("\"✓\" in the column \"Cancelled\""), "{said}");
 }
 
 // Goal: a column with an unknown title is never dropped in silence.
