@@ -94,9 +94,7 @@ impl Machine {
     /// Sets the clock. The entry's further commands count in a new interval.
     pub(crate) fn set_clock(&mut self, utc: UtcMillis, events: &mut Vec<Event>) -> Outcome {
         let said = self.queue.utc();
-        let running = self.queue.interval();
         let reply = self.run_queue(&QueueCommand::SetWall { utc }, events)?;
-        self.keep_era_closed(said, running);
         if self.header().machine_version >= OUTAGES_SINCE {
             self.keep_former_clock(said);
         }
@@ -105,12 +103,8 @@ impl Machine {
 
     /// Moves the clock towards a host's.
     pub(crate) fn correct_clock(&mut self, utc: UtcMillis, events: &mut Vec<Event>) -> Outcome {
-        let said = self.queue.utc();
-        let running = self.queue.interval();
         let utc = self.not_before_this_quarter(utc);
-        let reply = self.run_queue(&QueueCommand::AnchorWall { utc }, events)?;
-        self.keep_era_closed(said, running);
-        Ok(reply)
+        self.run_queue(&QueueCommand::AnchorWall { utc }, events)
     }
 
     /// A correction must not take the clock back into a quarter of an hour that is over. That quarter would be written to the
@@ -122,20 +116,6 @@ impl Machine {
                 utc.max(UtcMillis(said.0 - said.0 % INTERVAL_MS))
             }
             _ => utc,
-        }
-    }
-
-    /// A small step forward can move the quarter's beginning to before the clock's last jump. The first interval after that
-    /// jump would then run again. It is in the history under the earlier quarter, and would count twice, so such a step begins
-    /// a new interval as a jump does. `said` and `before` are the clock and the running interval before the step.
-    fn keep_era_closed(&mut self, said: Option<UtcMillis>, before: ClusterTime) {
-        let running = self.queue.interval();
-        if self.header().machine_version >= SAFE_DEFAULTS_SINCE
-            && running != before
-            && self.queue.clock_set_at() == Some(running)
-            && let Some(said) = said.filter(|said| Some(*said) < self.queue.utc())
-        {
-            self.insert_former_clock(said);
         }
     }
 

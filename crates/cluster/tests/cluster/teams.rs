@@ -209,6 +209,29 @@ fn a_corrected_clock_takes_no_second_off_a_break() {
     assert_eq!((center.breaks_ms()["lunch/amy/north"], not_ready_ms), (lasted_ms, lasted_ms));
 }
 
+// Goal: a break stays with the teams of its moments, although a correction carries the clock over the quarter's end just
+// after a move.
+#[test]
+fn a_correction_ends_the_quarter() {
+    let mut center = Center::new();
+    let to = Readiness::NotReady(Some(name("lunch")));
+    let take_break = QueueCommand::SetReadiness { tenant: TENANT, agent: name("amy"), to };
+    center.propose(Command::Queue(take_break)).unwrap();
+    center.sim.time += Grain::Quarter.ms() - 1_400;
+    center.propose(set(Kind::Agent, "amy", "team", "south")).unwrap();
+    let utc = UtcMillis(START_MS + Grain::Quarter.ms() + 1_600);
+    center.propose(Command::Queue(QueueCommand::AnchorWall { utc })).unwrap();
+    center.sim.time += 10_000;
+    let log_out = QueueCommand::LogOut { tenant: TENANT, agent: name("amy") };
+    center.propose(Command::Queue(log_out)).unwrap();
+    center.sim.time += Grain::Quarter.ms();
+    center.propose(Command::ExpireDue).unwrap();
+    let wanted = [Grain::Quarter.ms() - 1_400, 10_000];
+    let (times, breaks) = (center.agent_times_ms(|sums| sums.not_ready.0), center.breaks_ms());
+    assert_eq!([times["amy/north"], times["amy/south"]], wanted);
+    assert_eq!([breaks["lunch/amy/north"], breaks["lunch/amy/south"]], wanted);
+}
+
 // Goal: a record names the team that its agent had when the talk ended, and a later move leaves it alone.
 #[test]
 fn a_record_keeps_its_team() {

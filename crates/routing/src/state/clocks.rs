@@ -3,8 +3,6 @@
 //! The cluster's time stands still while all nodes are down, and afterwards its clock is set. The time between two such
 //! settings is an era. Each era has its own clock, and no interval of the statistics reaches from one into the next.
 
-use std::ops::Range;
-
 use super::State;
 use crate::{
     entity::{WallAnchor, interval_of},
@@ -18,6 +16,19 @@ struct Era {
     began: Option<ClusterTime>,
     /// `None` while nobody has said what time it is.
     clock: Option<WallAnchor>,
+}
+
+/// The interval whose figures the cluster has yet to store.
+#[derive(Clone, Copy)]
+struct OpenInterval {
+    start: ClusterTime,
+    /// When the corrected clock says that its quarter of an hour began.
+    start_by_clock: ClusterTime,
+    /// When it stops running.
+    end: ClusterTime,
+    /// The whole second after the last correction. The time before that is counted here already, so the next interval does
+    /// not begin earlier, whatever the clock says.
+    corrected: ClusterTime,
 }
 
 /// What a clock says at a time, which may lie before its anchor.
@@ -41,12 +52,13 @@ impl State {
         self.open_quarter = open;
     }
 
-    /// The open interval's beginning, and when the corrected clock says that its quarter begins and ends. `None` if the
-    /// clock has been set since.
-    fn open_quarter_by_clock(&self) -> Option<(ClusterTime, Range<ClusterTime>)> {
+    /// `None` if the clock has been set since the open interval began.
+    fn open_interval(&self) -> Option<OpenInterval> {
         let (start, begins) = self.open_quarter.filter(|_| self.goes_by(SAFE_DEFAULTS_SINCE))?;
         let clock = self.counters.wall.filter(|_| self.clock_set_at() <= Some(start))?;
-        Some((start, moment_of(clock, begins.0)..moment_of(clock, begins.0 + INTERVAL_MS)))
+        let corrected = ClusterTime(clock.at.0.next_multiple_of(1_000));
+        let end = moment_of(clock, begins.0 + INTERVAL_MS).max(corrected);
+        Some(OpenInterval { start, start_by_clock: moment_of(clock, begins.0), end, corrected })
     }
 
     fn former_clocks(&self) -> &[WallAnchor] {
@@ -93,14 +105,14 @@ impl State {
     /// beginning, because its figures are stored under that.
     #[must_use]
     pub fn interval_at(&self, at: ClusterTime) -> ClusterTime {
-        match self.open_quarter_by_clock() {
-            Some((start, quarter)) if (start..quarter.end).contains(&at) => start,
+        match self.open_interval() {
+            Some(open) if at >= open.end => self.interval_by_clock(at).max(open.corrected),
+            Some(open) if at >= open.start => open.start,
             // The clock now says that the quarter began earlier, but the interval before has counted that time.
-            Some((start, quarter))
-                if (quarter.start..start).contains(&at)
-                    && self.clock_set_at() < Some(quarter.start) =>
+            Some(OpenInterval { start_by_clock, .. })
+                if at >= start_by_clock && self.clock_set_at() < Some(start_by_clock) =>
             {
-                self.interval_by_clock(ClusterTime(quarter.start.0.saturating_sub(1)))
+                self.interval_by_clock(ClusterTime(start_by_clock.0.saturating_sub(1)))
             }
             _ => self.interval_by_clock(at),
         }
@@ -133,11 +145,10 @@ impl State {
     /// When the quarter of an interval is over. The first interval of an era begins in the middle of one.
     #[must_use]
     pub fn interval_end(&self, start: ClusterTime) -> ClusterTime {
-        if let Some((open, quarter)) = self.open_quarter_by_clock()
-            && open == start
-            && start < quarter.end
+        if let Some(open) =
+            self.open_interval().filter(|open| open.start == start && start < open.end)
         {
-            return self.interval_by_clock(quarter.end);
+            return self.interval_at(open.end);
         }
         let latest = start + Millis(INTERVAL_MS);
         let is_first = self.era_at(start).began.unwrap_or(ClusterTime(0)) == start;
