@@ -10,7 +10,7 @@ use tandem_cluster::{
         conversation::{AgentRequest, Purpose, Stage},
         leg::{Control, Leg, LegPhase, LegRole, MediaDirection},
     },
-    command::{Command, Envelope, LegEnd, Outcome},
+    command::{Command, Envelope, LegEnd, Outcome, Reply},
     ids::{ContactId, LegId},
     limits::PARTIES_MAX,
     machine::Machine,
@@ -283,14 +283,18 @@ impl Consulting {
         outcome: &Outcome,
     ) -> Option<String> {
         // An earlier command of the same entry may have ended the consultation.
-        if let (
-            Command::Converse { contact, ask: AgentRequest::Join | AgentRequest::Complete },
-            Ok(_),
-        ) = (&envelope.command, outcome)
-        {
-            self.before.retain(|_, third| {
-                machine.legs().get(third).is_none_or(|leg| leg.contact != *contact)
-            });
+        let ends = |ask: &AgentRequest| matches!(ask, AgentRequest::Join | AgentRequest::Complete);
+        let contact_of = |leg: &LegId| machine.legs().get(leg).map(|leg| leg.contact);
+        let ended = match (&envelope.command, outcome) {
+            (Command::Converse { contact, ask }, Ok(_)) if ends(ask) => Some(*contact),
+            (Command::LegAsks(asked), Ok(Reply::Done)) if ends(&asked.fact.ask) => {
+                self.before.remove(&asked.leg);
+                contact_of(&asked.leg)
+            }
+            _ => None,
+        };
+        if ended.is_some() {
+            self.before.retain(|_, third| contact_of(third) != ended);
         }
         let Command::LegEnded(fact) = &envelope.command else { return None };
         let is_cut_off =
