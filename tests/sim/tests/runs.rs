@@ -35,6 +35,10 @@ const KEPT: &[(&str, &str)] = &[
         include_str!("../plans/copy-answers-past-the-majority.json"),
     ),
     ("answer-between-two-tries", include_str!("../plans/answer-between-two-tries.json")),
+    (
+        "keys-join-as-the-agent-is-lost",
+        include_str!("../plans/keys-join-as-the-agent-is-lost.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),
