@@ -39,6 +39,8 @@ const KEPT: &[(&str, &str)] = &[
         "keys-join-as-the-agent-is-lost",
         include_str!("../plans/keys-join-as-the-agent-is-lost.json"),
     ),
+    ("erased-right-after-a-merge", include_str!("../plans/erased-right-after-a-merge.json")),
+    ("one-side-knows-the-callback", include_str!("../plans/one-side-knows-the-callback.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

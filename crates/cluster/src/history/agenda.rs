@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use tandem_routing::versions::SAFE_DEFAULTS_SINCE;
+use tandem_routing::{time::Millis, versions::SAFE_DEFAULTS_SINCE};
 
 use super::{
     HistoryCommand,
@@ -19,6 +19,7 @@ use crate::{
     alone::Merged,
     ids::{NodeId, Ordinal},
     lanes::start_of_lane,
+    limits::IDEMPOTENCY_MS,
     machine::Machine,
 };
 
@@ -75,7 +76,11 @@ impl Agenda {
         let visits = machine.visits().iter();
         let in_flows = visits.filter(|row| erasure.is_about(row.tenant, &row.caller, row.began));
         let mut theirs = queued.map(|row| row.id).chain(in_flows.map(|row| row.contact));
-        theirs.any(|id| self.has_merged_since(erasure) || machine.callers_leg(id).is_some())
+        // A merge may have brought the contact while the erasure was on its way, after the API had found none.
+        let may_have_brought =
+            |merged: &Merged| merged.at + Millis(IDEMPOTENCY_MS) >= erasure.asked;
+        let has_merged = self.merges.iter().any(may_have_brought);
+        theirs.any(|id| has_merged || machine.callers_leg(id).is_some())
     }
 
     fn has_merged_since(&self, erasure: &Erasure) -> bool {

@@ -9,7 +9,7 @@ use std::{
 use tandem_cluster::{
     calls::leg::{Leg, LegRole},
     history::EndedContact,
-    ids::{AgentId, ContactId, NodeId},
+    ids::{AgentId, ContactId, LegId, NodeId},
     limits::CSEQ_BLOCK,
     machine::{Applied, Effect, Machine},
 };
@@ -61,6 +61,10 @@ pub struct Judge {
     history: BTreeMap<ContactId, EndedContact>,
     /// The number of callers who have called again, and taken up the contact of their callback.
     returned: usize,
+    /// The id with which each caller's leg came to a flow.
+    first_ids: BTreeMap<LegId, ContactId>,
+    /// The ids that callers have given up for the contact of their callback.
+    given_up: BTreeSet<ContactId>,
     /// Contacts that the cluster ended before it knew that a site had gone alone with them, and that the merge brought back.
     revived: Vec<EndedContact>,
     /// The contacts of the cluster whose figures were withheld after the last entry.
@@ -106,6 +110,15 @@ impl Judge {
         }
         self.returned +=
             events.iter().filter(|event| matches!(event, Event::CallerReturned(_))).count();
+        for visit in machine.visits().iter() {
+            self.first_ids.entry(visit.leg).or_insert(visit.contact);
+        }
+        for event in events {
+            if let Event::CallerReturned(id) = event {
+                let first = machine.legs_of(*id).filter_map(|leg| self.first_ids.get(&leg.id));
+                self.given_up.extend(first.filter(|first| *first != id));
+            }
+        }
         self.figures.note(machine, events);
         let visits = machine.visits().iter().map(|visit| visit.contact);
         self.in_flows.extend(visits.filter(|id| !machine.queue().contacts().contains(id)));
@@ -350,9 +363,13 @@ pub fn unmerged(world: &World) -> Vec<String> {
 /// I2 for the history, when all contacts are over.
 #[must_use]
 pub fn history(world: &World, answered_calls: usize) -> Vec<String> {
-    let Judge { begun, history, in_flows, returned, .. } = &world.checks.alone;
-    // The side that has had the caller may have kept them out of the queue that the other has put them into.
-    let has_visit = |id| world.checks.visits.ended.iter().any(|row| row.visit.contact == id);
+    let Judge { begun, history, in_flows, returned, given_up, .. } = &world.checks.alone;
+    // The side that has had the caller may have kept them out of the queue that the other has put them into, or have
+    // given them the contact of their callback.
+    let has_visit = |id| {
+        given_up.contains(&id)
+            || world.checks.visits.ended.iter().any(|row| row.visit.contact == id)
+    };
     let lacking = begun
         .keys()
         .filter(|id| !(history.contains_key(id) || in_flows.contains(id) && has_visit(**id)));
