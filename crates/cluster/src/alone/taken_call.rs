@@ -12,7 +12,8 @@ use tandem_routing::{
 };
 
 use super::{
-    Contest, ContestOrigin, Counted, Evidence, Figure, Merged, Past, Rows, Step, Sums, lane,
+    Contest, ContestOrigin, Counted, Evidence, Figure, Merged, Past, Rows, Step, Sums,
+    contest::Leap, lane,
 };
 use crate::{
     calls::leg::{Control, EndCause, Leg, LegRole, Owner},
@@ -334,9 +335,17 @@ impl Machine {
             let was_out_of_reach = audio.is_some_and(|site| site != theirs.site)
                 && self.header().machine_version >= MERGED_FEATURES_SINCE;
             if was_contested(&leg) || theirs.legs.contains(&leg) && !was_out_of_reach {
-                self.drop_leg(leg)
-            } else {
-                self.end_leg(leg, EndCause::PeerLost)
+                self.drop_leg(leg);
+                continue;
+            }
+            self.end_leg(leg, EndCause::PeerLost);
+            // The site may have reached that relay after all. Our owner has then given the leg up at its fence, and would
+            // never end it.
+            if theirs.claims > 0
+                && theirs.legs.contains(&leg)
+                && self.header().machine_version >= SAFE_DEFAULTS_SINCE
+            {
+                self.ask_again(leg, Leap::past(theirs.claims), events);
             }
         }
         self.follow_internal_legs(events);
