@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tandem_cluster::{
-    alone::Step,
+    alone::{Contest, Past, Step},
     history::shelves::{Merging, Shelf},
     ids::ContactId,
     machine::{Applied, Machine},
@@ -53,10 +53,11 @@ pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String>
                 && row.key.ends_with(&contact_bytes(*call))
         })
     };
-    // Another site's merge may just have brought the same call, and its account may have been kept.
+    // The account of another site, or of an earlier try, may have been kept.
     let site = copy.stint().expect("a copy has a stint").site;
     let merged = cluster.contests().iter().filter(|row| row.step == Step::Merged);
-    let calls = merged.filter(|row| row.site == site).map(|row| row.contact);
+    let calls =
+        merged.filter(|row| row.site == site && is_of_latest_try(copy, row)).map(|row| row.contact);
     let mut wrong = Vec::new();
     for call in
         calls.filter(has_just_come).filter(|call| parties(copy, *call) == parties(cluster, *call))
@@ -86,6 +87,13 @@ pub(super) fn merged(world: &World, node: u64, applied: &Applied) -> Vec<String>
         }
     }
     wrong
+}
+
+/// A try notes where each call stands, and an account that the cluster takes keeps that note.
+fn is_of_latest_try(copy: &Machine, ours: &Contest) -> bool {
+    let notes = copy.contests().get(&ours.contact).into_iter().flat_map(|row| &row.withheld);
+    let latest = notes.rev().find(|(_, fact)| matches!(fact, Past::OfferedIn(_)));
+    latest.is_none_or(|note| ours.withheld.contains(note))
 }
 
 /// The merge may add only that the cluster has begun the recording, or that the caller has declined it there.
