@@ -43,6 +43,10 @@ const KEPT: &[(&str, &str)] = &[
     ("one-side-knows-the-callback", include_str!("../plans/one-side-knows-the-callback.json")),
     ("claimed-at-a-third-relay", include_str!("../plans/claimed-at-a-third-relay.json")),
     ("second-try-is-overruled", include_str!("../plans/second-try-is-overruled.json")),
+    (
+        "transferred-and-ended-in-one-entry",
+        include_str!("../plans/transferred-and-ended-in-one-entry.json"),
+    ),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

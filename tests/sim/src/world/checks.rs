@@ -255,7 +255,7 @@ fn is_doubted_alone(world: &World, node: u64, leg: &Leg) -> bool {
 }
 
 /// What holds after every entry of the log.
-pub fn after_apply(world: &mut World) {
+pub fn after_apply(world: &mut World, events: &[Event]) {
     let mut wrong = Vec::new();
     for leg in world.log.machine.legs().iter() {
         if let Some(dialog) = leg.dialog() {
@@ -283,7 +283,7 @@ pub fn after_apply(world: &mut World) {
     old_calls.retain(|leg| machine.legs().contains(leg));
     wrong.extend(conversations::after_entry(machine, old_calls.is_empty()));
     wrong.extend(world.checks.oversight.after_entry(world.now, machine));
-    wrong.extend(world.checks.rules.after_entry(machine));
+    wrong.extend(world.checks.rules.after_entry(machine, events));
     wrong.extend(world.checks.calling.after_entry(machine));
     world.checks.consulting.follow(&world.log.machine);
     world.checks.violations.append(&mut wrong);

@@ -35,7 +35,7 @@ impl World {
                 self.wrong(format!("the machine panicked: {message}"));
             }
         }
-        checks::after_apply(self);
+        checks::after_apply(self, &applied.events);
         self.checks.calling.keep_blocks(applied);
         self.dialling.disk.keep(applied);
         self.erasures.after_entry(&self.log, applied);

@@ -17,6 +17,7 @@ use tandem_cluster::{
     machine::Machine,
 };
 use tandem_routing::{
+    command::Event,
     entity::ContactState,
     time::ClusterTime,
     versions::{RECORDING_RULES_SINCE, SAFE_DEFAULTS_SINCE},
@@ -103,9 +104,18 @@ impl Judge {
     }
 
     /// What holds after every entry of the log, or of a lone site's copy.
-    pub(super) fn after_entry(&mut self, machine: &Machine) -> Vec<String> {
+    pub(super) fn after_entry(&mut self, machine: &Machine, events: &[Event]) -> Vec<String> {
         let mut wrong = self.pauses(machine);
         let Some(second) = self.second else { return wrong };
+        // One entry may bring a caller to the second queue and end their contact.
+        let queue = machine.queue().queue_named(TENANT, &name(SECOND_QUEUE)).map(|row| row.id);
+        let has_ended_there = |call: ContactId| {
+            events.iter().any(|event| {
+                matches!(event, Event::ContactEnded { contact, .. } if contact.id == call
+                    && Some(contact.queue) == queue
+                    && matches!(contact.state, ContactState::Connected { .. }))
+            })
+        };
         for recording in machine.recordings().iter() {
             let call = recording.about.contact;
             let offers = offers_of_second_queue(machine, call);
@@ -114,10 +124,10 @@ impl Judge {
             self.its_agents
                 .extend(machine.legs_of(call).filter(|it| is_its(it.role)).map(|it| it.id));
             let talks_there = !offers.is_empty() && !recording.is_ended();
-            if talks_there {
+            let is_kept_longer = recording.about.keep_days == SECOND_KEEP_DAYS;
+            if talks_there || is_kept_longer && has_ended_there(call) {
                 self.its_calls.insert(call);
             }
-            let is_kept_longer = recording.about.keep_days == SECOND_KEEP_DAYS;
             let has_talked_there = self.its_calls.contains(&call);
             // Only one side of a cut may have had the caller in that queue.
             let has_sides = machine.is_alone() || !machine.standbys().is_empty();

@@ -164,7 +164,7 @@ pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied
     world.erasures.note_calls(copy);
     wrong.extend(conversations::after_entry(copy, true));
     wrong.extend(world.checks.oversight.after_entry(world.now, copy));
-    wrong.extend(world.checks.rules.after_entry(copy));
+    wrong.extend(world.checks.rules.after_entry(copy, &applied.events));
     wrong.extend(world.checks.calling.after_entry(copy));
     wrong.extend(world.checks.forms.after_entry(copy, applied, Some(node)));
     let judge = &mut world.checks.alone;
