@@ -47,6 +47,7 @@ const KEPT: &[(&str, &str)] = &[
         "transferred-and-ended-in-one-entry",
         include_str!("../plans/transferred-and-ended-in-one-entry.json"),
     ),
+    ("copy-inherits-an-ending-leg", include_str!("../plans/copy-inherits-an-ending-leg.json")),
     ("false-witness", include_str!("../plans/false-witness.json")),
     ("successor-restarts", include_str!("../plans/successor-restarts.json")),
     ("offered-their-own-call", include_str!("../plans/offered-their-own-call.json")),

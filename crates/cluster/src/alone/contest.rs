@@ -400,10 +400,25 @@ impl Machine {
             });
         }
         // The majority is about to count the others.
-        let left = self.contests.iter().filter(|row| self.is_running(row)).cloned().collect();
+        let running = self.contests.iter().filter(|row| self.is_running(row));
+        let left =
+            running.map(|row| Contest { legs: self.ending_in_doubt(row, site), ..row.clone() });
+        let left = left.collect();
         self.contests.clear();
         self.name_those_apart();
         left
+    }
+
+    /// The legs that the majority wants to end but must not hang up, because a side other than this site may have their
+    /// caller. This site's copy must not hang them up either (I1).
+    fn ending_in_doubt(&self, row: &Contest, site: SiteId) -> Vec<LegId> {
+        if self.is_with_standby(row, site) || row.evidence == Evidence::Heard {
+            return Vec::new();
+        }
+        let is_ending = |id: &LegId| {
+            self.legs().get(id).is_some_and(|leg| matches!(leg.phase, LegPhase::Ending { .. }))
+        };
+        row.legs.iter().copied().filter(is_ending).collect()
     }
 
     /// A node that has restarted may have used numbers from entries that its replica has yet to apply again.

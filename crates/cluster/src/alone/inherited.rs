@@ -58,13 +58,13 @@ impl Machine {
     /// counts only one side's account.
     pub(super) fn inherit_accounts(&mut self, majoritys: Vec<Contest>) {
         let mut origins = Vec::new();
-        for Contest { contact, talks, withheld, .. } in majoritys {
+        for Contest { contact, legs, talks, withheld, .. } in majoritys {
             if let Some(origin) = self.contest_origins.get(&contact) {
                 let talks = self.talks_of(contact);
                 origins.push(ContestOrigin { facts: withheld.len(), talks, ..*origin });
             }
             self.contests.update(&contact, |row| {
-                row.talks = talks;
+                (row.legs, row.talks) = (legs, talks);
                 row.withheld.splice(..0, withheld.into_iter().map(|(_, fact)| (0, fact)));
             });
         }
