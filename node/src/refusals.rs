@@ -10,7 +10,6 @@ use std::{
 };
 
 use tandem_cluster::{figures::refusals::Tally, history::HistoryCommand};
-use tandem_routing::versions::REFUSALS_SINCE;
 use tokio::{task::block_in_place, time::sleep};
 
 use crate::{cluster::consensus::Core, node_config::Config};
@@ -50,10 +49,7 @@ async fn report(core: &Core) {
     loop {
         sleep(LOOK_EVERY).await;
         let report = unreported(core);
-        if report.is_empty()
-            || !core.lease.is_held()
-            || core.store.read(|replica, _| replica.0.header().machine_version) < REFUSALS_SINCE
-        {
+        if report.is_empty() || !core.lease.is_held() {
             continue;
         }
         match core.propose(HistoryCommand::ReportRefused(report.clone()).into(), REPORT_EVERY).await

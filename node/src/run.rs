@@ -215,7 +215,7 @@ where
         exit = first(&mut exits) => Err(exit),
         exit = first(&mut failed) => Err(exit),
     };
-    if let Some(core) = membership.core() {
+    if let Some(core) = membership.raft_core() {
         registration::close(&core).await;
     }
     ended

@@ -12,10 +12,7 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use crate::{
-    cluster::{
-        server::{Membership, no_member},
-        transport::Peers,
-    },
+    cluster::{server::Membership, transport::Peers},
     diagnosis, recordings,
     rpc::support_server,
     warnings::Warnings,
@@ -56,7 +53,7 @@ impl Support {
         if node.0 == config.node.id {
             return Ok(diagnosis::of_this_host(config, &self.peers).await);
         }
-        let mut client = self.membership.core().ok_or_else(no_member)?.support_of(node)?;
+        let mut client = self.membership.member()?.support_of(node)?;
         let asked = client.diagnose(DiagnoseRequest { node: node.0 });
         let why = match tokio::time::timeout(DIAGNOSIS_WITHIN, asked).await {
             Ok(Ok(reply)) => return Ok(reply.into_inner()),

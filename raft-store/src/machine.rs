@@ -99,6 +99,18 @@ pub trait Machine: Send + Sync + Sized + 'static {
         Applied::default()
     }
 
+    /// True while the machine only keeps the entries that it gets in memory, because it cannot apply them yet. The disk's rows
+    /// then keep their position, so that the next start hands those entries over again.
+    fn holds_entries(&self) -> bool {
+        false
+    }
+
+    /// Applies the entries that it holds, when no other will come: [`crate::StoppedStore`] has read the whole log. A panic
+    /// means that they cannot be applied.
+    fn apply_held(&mut self) -> Applied<Self::Effect> {
+        Applied::default()
+    }
+
     /// Digest of the live rows, equal on every node after the same entry. Asked after every batch,
     /// so it must be kept up to date rather than computed: a few microseconds at most.
     fn digest(&self) -> [u8; 16];

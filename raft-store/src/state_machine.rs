@@ -29,6 +29,8 @@ pub struct StateMachine<M: Machine> {
     pub(crate) queue: Queue,
     pub(crate) build: Arc<BuildParts>,
     pub(crate) observer: Box<dyn ApplyObserver<M::Effect>>,
+    /// What the applied entries have changed since rows were last queued.
+    pub(crate) batch: RowBatch,
 }
 
 impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
@@ -44,19 +46,18 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
     where
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
-        let mut batch = RowBatch::default();
         while let Some(item) = entries.next().await {
             let (entry, responder) = item?;
-            let applied = self.apply_entry(&entry, &mut batch)?;
+            let applied = self.apply_entry(&entry)?;
             if let Some(responder) = responder {
                 responder.send(applied.reply);
             }
             self.observer.applied(entry.log_id, applied.effects);
-            if batch.bytes >= ROW_BATCH_BYTES {
-                self.queue_rows(std::mem::take(&mut batch)).await?;
+            if self.batch.bytes >= ROW_BATCH_BYTES {
+                self.queue_rows().await?;
             }
         }
-        self.queue_rows(batch).await?;
+        self.queue_rows().await?;
         Ok(())
     }
 
@@ -69,6 +70,7 @@ impl<M: Machine> RaftStateMachine<TypeConfig> for StateMachine<M> {
         meta: &SnapshotMeta,
         snapshot: SnapshotFile,
     ) -> Result<(), io::Error> {
+        self.batch = RowBatch::default();
         install(&self.live, &self.queue, &self.build, meta, &snapshot).await?;
         if let Some(position) = meta.last_log_id {
             self.observer.replaced(position);
@@ -88,13 +90,10 @@ impl<M: Machine> StateMachine<M> {
     }
 
     /// Applies one entry to the machine and gathers its rows.
-    fn apply_entry(
-        &self,
-        entry: &Entry,
-        batch: &mut RowBatch,
-    ) -> Result<Applied<M::Effect>, StoreError> {
+    fn apply_entry(&mut self, entry: &Entry) -> Result<Applied<M::Effect>, StoreError> {
         self.build.halt.check()?;
         let mut applied = self.live.apply(entry).map_err(|fatal| self.build.halt.stop(fatal))?;
+        let batch = &mut self.batch;
         batch.extend(std::mem::take(&mut applied.rows), std::mem::take(&mut applied.history));
         if let Payload::Membership(membership) = &entry.payload {
             batch.membership = Some(StoredMembership::new(Some(entry.log_id), membership.clone()));
@@ -103,10 +102,11 @@ impl<M: Machine> StateMachine<M> {
         Ok(applied)
     }
 
-    async fn queue_rows(&self, mut batch: RowBatch) -> Result<(), StoreError> {
-        if batch.entries == 0 {
+    async fn queue_rows(&mut self) -> Result<(), StoreError> {
+        if self.batch.entries == 0 || self.live.read(|machine, _| machine.holds_entries()) {
             return Ok(());
         }
+        let mut batch = std::mem::take(&mut self.batch);
         let state = self.live.state();
         let through = state.applied;
         batch.state = Some(state);

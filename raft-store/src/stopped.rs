@@ -149,6 +149,11 @@ impl<M: Machine> StoppedStore<M> {
             }
             self.replayed += 1;
         }
+        let held = catch_unwind(AssertUnwindSafe(|| self.machine.apply_held())).map_err(|_| {
+            let detail = "this program cannot apply them: use the one that wrote them";
+            Damage::new(DamagedPart::Log, "the entries behind the rows".to_owned(), detail)
+        })?;
+        self.history.extend(held.history);
         Ok(())
     }
 

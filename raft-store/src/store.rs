@@ -334,7 +334,8 @@ fn open_existing<M: Machine>(
         engine_memory: options.engine_memory(),
     });
     let log = LogStore { access: shared.log_access(), queue: queue.clone() };
-    let machine = StateMachine { live, queue, build, observer: Box::new(observer) };
+    let machine =
+        StateMachine { live, queue, build, observer: Box::new(observer), batch: <_>::default() };
     Ok(Opened { log, machine, handle })
 }
 

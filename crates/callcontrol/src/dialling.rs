@@ -27,7 +27,7 @@ use tandem_routing::{
     number_class::{NumberRanges, PremiumRange},
     settings::{Ban, EmergencyRoute, Regions},
     trunk::NumberFormat,
-    versions::{NUMBER_PLANS_SINCE, RUNNING_EMERGENCIES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 use tandem_sip::identity::PhoneNumber;
 
@@ -174,9 +174,7 @@ pub fn read(machine: &Machine, node: &Reader, agent: &Agent, text: &str) -> Dial
     let help = help_for(machine, node, (phone, agent.tenant), text);
     let reader = reader_for(node, &machine.queue().regions(agent.tenant, Some(agent.site)));
     let mut dialled = read_by(&reader, text);
-    if let Some(help) = &help
-        && machine.header().machine_version >= RUNNING_EMERGENCIES_SINCE
-    {
+    if let Some(help) = &help {
         let user = machine.user_of_phone(phone).unwrap_or_else(|| agent.name.clone());
         let mut origin = help.origin(user, Some(agent.name.clone()));
         if help.route.takes_return_calls {
@@ -324,9 +322,7 @@ pub fn read_command(
 #[must_use]
 pub fn ranges_due(machine: &Machine) -> Option<Command> {
     let release = ranges::release();
-    if machine.header().machine_version < NUMBER_PLANS_SINCE
-        || machine.number_ranges().release >= release
-    {
+    if machine.number_ranges().release >= release {
         return None;
     }
     let range = |range: ranges::Range| PremiumRange {

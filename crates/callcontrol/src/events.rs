@@ -1,14 +1,12 @@
 //! Dispatches SIP events to their legs.
 
 use tandem_cluster::{ids::LegId, node::Duty};
-use tandem_routing::{entity::SiteState, versions::ENCRYPTION_SINCE};
+use tandem_routing::entity::SiteState;
 use tandem_sip::{
     dialog::DialogId,
     message::{Message, Method, Request, Response, StatusCode},
     text::SipText,
-    transaction::{
-        ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId, Transport,
-    },
+    transaction::{ClientTx, Event, Flow, Output as SipOutput, Owner, ServerTx, TransactionId},
 };
 
 use crate::{
@@ -38,14 +36,7 @@ impl CallControl {
                 self.core.note(Note::OverRate { method, from: source.remote });
                 return self.core.sip.refuse_as_busy(source, *request);
             }
-            // The log could not say that its leg or its phone speaks TLS.
-            Message::Request(request)
-                if source.transport == Transport::Tls
-                    && self.core.trunks.machine_version < ENCRYPTION_SINCE
-                    && request.method != Method::Ack =>
-            {
-                return self.core.sip.refuse_as_busy(source, *request);
-            }
+
             message => message,
         };
         self.core.sip.handle_message(now.instant, source, message);

@@ -21,7 +21,7 @@ pub use crate::batch::{
 };
 pub use crate::rejection::Rejection;
 use crate::{
-    access::{AccessCommand, Attributed},
+    access::{AccessCommand, Attributed, Origin},
     alerts::AlertCommand,
     alone::MergeCommand,
     calls::{
@@ -205,6 +205,12 @@ pub enum Command {
 }
 
 impl Command {
+    /// The command with its author, for the audit.
+    #[must_use]
+    pub fn by(self, origin: Origin) -> Self {
+        Self::Attributed(Box::new(Attributed { origin, command: self }))
+    }
+
     /// The command without its author.
     #[must_use]
     pub fn plain(&self) -> &Self {

@@ -20,7 +20,6 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     state::Rows,
     time::{ClusterTime, Millis},
-    versions::FLOWS_SINCE,
 };
 
 use crate::{
@@ -31,7 +30,6 @@ use crate::{
     command::{AdmitCall, Answered, Command, Envelope, LegFact, Rejection},
     ids::{LegEpoch, LegId, OfferNumber, TenantId},
     machine::Machine,
-    node::Header,
     visits::{HeardSoFar, Visit, VisitEvent, VisitReport, VisitState, playing::Listens},
 };
 
@@ -109,9 +107,7 @@ impl TestCall {
     #[must_use]
     pub fn prepare(real: &Machine, tenant: TenantId) -> Self {
         let mut machine = Machine::new(real.group);
-        // Files that are not applied yet may have flows which the version in force does not know.
-        let machine_version = real.header().machine_version.max(FLOWS_SINCE);
-        machine.put_header(Header { machine_version, ..real.header() });
+        machine.put_header(real.header());
         machine.copy_nodes(real);
         machine.copy_trunk_reports(real);
         machine.copy_announcement(real, tenant);

@@ -27,6 +27,7 @@ pub mod history;
 pub mod ids;
 pub mod later_history;
 pub mod leader;
+pub mod lift;
 pub mod limits;
 pub mod loading;
 pub mod machine;

@@ -29,7 +29,7 @@ pub const CONFIGURATION_BYTES_MAX: usize = 960 * 1024;
 /// Changes in one `config apply`.
 /// At the limit: refused; apply the files separately.
 pub const CONFIGURATION_CHANGES_MAX: usize = 10_000;
-// `State::inherit_settings` changes every queue in one entry.
+// A raise may change every queue in one entry.
 const _: () = assert!(tandem_routing::limits::QUEUES_MAX <= CONFIGURATION_CHANGES_MAX);
 /// Compressed configuration kept with a version.
 /// At the limit: no rollback to that version; the plan says so.

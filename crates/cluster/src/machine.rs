@@ -19,7 +19,6 @@ use tandem_routing::{
     state::State as Queue,
     table::RowChange,
     time::{ClusterTime, UtcMillis},
-    versions::{FEED_SINCE, MISSING_ROWS_SINCE},
 };
 
 use crate::{
@@ -61,6 +60,7 @@ use crate::{
     },
     ids::{Epoch, GroupId, LegId, NodeId},
     index::Index,
+    lift::{self, Tail},
     limits::{DIGEST_EVERY, TAKEOVER_WORK_MAX},
     node::{Checkpoint, Header, IdempotencyRow, Node, OutboundTrunk, ReplyRow, Window},
     once::Admission,
@@ -99,6 +99,8 @@ pub struct Applied {
     pub events: Vec<Event>,
     /// The events as consumers read them: rows of the feed, to append to the history.
     pub feed: Vec<RowChange>,
+    /// From when on this node's history lacks rows, because a lift has passed over entries that it had not applied.
+    pub gap_begins: Option<ClusterTime>,
 }
 
 /// How an entry has begun.
@@ -297,7 +299,8 @@ machine_tables! {
         pub(crate) feed: Draft,
         /// A buffer for the running command's records of the feed.
         pub(crate) feed_spare: Draft,
-        hooks: Hooks,
+        pub(crate) tail: Tail,
+        pub(crate) hooks: Hooks,
     }
 }
 
@@ -364,14 +367,24 @@ impl Machine {
 // --- the log's side -----------------------------------------------------------------------------
 
 impl Machine {
-    /// Applies one entry.
+    /// Applies one entry. Below the floor it only holds it, until the [lift](crate::lift) comes.
     ///
     /// # Errors
     /// [`BatchError`] when the entry cannot be read or must not be applied: it was written by a newer
     /// program, a newer machine version is in force, or it is damaged. The node must stop and write
     /// nothing of the entry, because going on would diverge.
     pub fn apply(&mut self, index: u64, entry: &[u8]) -> Result<Applied, BatchError> {
-        let batch = Batch::decode(entry)?;
+        if self.awaits_lift() {
+            return self.hold(index, entry);
+        }
+        // A leader may have proposed its copy before it has heard of another's.
+        if lift::is_part(entry) {
+            return Ok(Applied::default());
+        }
+        self.apply_batch(index, &Batch::decode(entry)?)
+    }
+
+    pub(crate) fn apply_batch(&mut self, index: u64, batch: &Batch) -> Result<Applied, BatchError> {
         check_version(batch.machine_version)?;
         let last = self.queue.time_of_last_command();
         let begun = self.begin_entry(batch.time);
@@ -478,9 +491,7 @@ impl Machine {
             }
             let outcome = self.run(envelope, &envelope.command, events);
             self.follow_command(event_count, events);
-            if self.header().machine_version >= FEED_SINCE {
-                self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
-            }
+            self.note(envelope, events.get(event_count..).unwrap_or_default(), outcome.is_ok());
             outcome
         }));
         run.unwrap_or_else(|panic| {
@@ -495,14 +506,6 @@ impl Machine {
             self.effects.push(Effect::Bug { incident, message: panic_message(&*panic) });
             Err(Rejection::Bug { incident })
         })
-    }
-
-    /// An `expect` for a row that must exist. Under older machine versions it returns `None`, so that their entries do what
-    /// they did.
-    #[track_caller]
-    pub(crate) fn expected<T>(&self, row: Option<T>, reason: &str) -> Option<T> {
-        assert!(row.is_some() || self.header().machine_version < MISSING_ROWS_SINCE, "{reason}");
-        row
     }
 
     /// Legs whose row, contact, or other side changed in this entry.

@@ -6,12 +6,10 @@ use std::{collections::BTreeMap, fmt::Debug};
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     digest::Digest,
-    encode,
     name::Name,
     row_map::Ordered,
     table::{Row, TableTag},
     time::ClusterTime,
-    versions::DUTY_SINCE,
 };
 
 use crate::{
@@ -158,26 +156,6 @@ impl From<NodeV1> for Node {
     }
 }
 
-impl From<Node> for NodeV1 {
-    fn from(new: Node) -> Self {
-        Self {
-            id: new.id,
-            name: new.name,
-            site: new.site,
-            disk: new.disk,
-            epoch: new.epoch,
-            boot: new.boot,
-            state: new.state,
-            verdict: new.verdict,
-            supports: new.supports,
-            cluster_address: new.cluster_address,
-            api_address: new.api_address,
-            sip: new.sip,
-            relay: new.relay,
-        }
-    }
-}
-
 impl Row for Node {
     type Key = NodeId;
     type RowMap<V: Clone + Debug> = Ordered<NodeId, V>;
@@ -193,17 +171,7 @@ impl Row for Node {
     fn write_key(id: &NodeId, to: &mut Vec<u8>) {
         to.extend_from_slice(&id.0.to_be_bytes());
     }
-    fn version_under(machine_version: u16) -> u8 {
-        if machine_version < DUTY_SINCE { 1 } else { 2 }
-    }
-    fn encode_as(&self, version: u8, to: &mut Vec<u8>) -> Option<()> {
-        match version {
-            1 => encode::append(&NodeV1::from(self.clone()), to),
-            2 => encode::append(self, to),
-            _ => return None,
-        }
-        Some(())
-    }
+
     fn decode_older(version: u8, body: &[u8]) -> Option<Self> {
         (version == 1).then_some(())?;
         let (old, []) = postcard::take_from_bytes::<NodeV1>(body).ok()? else { return None };

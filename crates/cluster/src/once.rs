@@ -4,7 +4,6 @@ use tandem_routing::{
     command::{Command as QueueCommand, Enqueue},
     table::Row,
     time::Millis,
-    versions::INTEGRATIONS_SINCE,
 };
 
 use crate::{
@@ -78,7 +77,7 @@ impl Machine {
     /// The same key applies once while it is remembered, and stands for one command.
     fn admit_key(&self, envelope: &Envelope) -> Admission {
         let Some(key) = &envelope.idempotency else { return Admission::New };
-        // The first try may have come under an older machine version.
+        // The first try may have come before a lift.
         let is_repeat = |row: &IdempotencyRow| {
             row.fingerprint == self.fingerprint_of(&envelope.command)
                 || row.fingerprint == envelope.command.fingerprint()
@@ -100,12 +99,7 @@ impl Machine {
     }
 
     fn fingerprint_of(&self, command: &Command) -> u128 {
-        match as_asked(command) {
-            Some(asked) if self.header().machine_version >= INTEGRATIONS_SINCE => {
-                asked.fingerprint()
-            }
-            _ => command.fingerprint(),
-        }
+        as_asked(command).as_ref().unwrap_or(command).fingerprint()
     }
 
     /// One tenant must not use up the keys of all.

@@ -10,7 +10,7 @@
 use serde::{Deserialize, Serialize};
 use tandem_routing::{
     time::{ClusterTime, Millis, UtcMillis},
-    versions::{FORMER_CLUSTER_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use crate::{
@@ -55,9 +55,7 @@ impl Machine {
 
     /// Notes that this state's cluster ends at this time. [`Self::refounded`] follows.
     pub fn end_cluster(&mut self, until: UtcMillis) {
-        if self.header().machine_version >= FORMER_CLUSTER_SINCE {
-            self.former_cluster.insert(FormerCluster { cluster: self.header().cluster, until });
-        }
+        self.former_cluster.insert(FormerCluster { cluster: self.header().cluster, until });
     }
 
     fn restored(&self) -> Restored {

@@ -236,10 +236,7 @@ impl Machine {
     }
 
     /// Lets the reports that are saved go on reaching their readers, when the sender's domain becomes the default.
-    pub(crate) fn keep_mail_domains(&mut self, from: u16, to: u16) {
-        if from >= SAFE_DEFAULTS_SINCE || to < SAFE_DEFAULTS_SINCE {
-            return;
-        }
+    pub(crate) fn keep_mail_domains(&mut self) {
         let Some(server) = self.mail_server().filter(|server| server.domains.is_empty()) else {
             return;
         };

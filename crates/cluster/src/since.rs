@@ -7,16 +7,7 @@
 
 use tandem_routing::{
     command::DeclineCause,
-    versions::{
-        ACCESS_SINCE, ALONE_SINCE, CAMPAIGNS_SINCE, CLAIMS_SINCE, CONFERENCES_SINCE,
-        CONVERSATIONS_SINCE, DRILLS_SINCE, DUTY_SINCE, EARLIER_BINDINGS_SINCE,
-        ENCRYPTED_DRILLS_SINCE, ENCRYPTION_SINCE, FLOWS_SINCE, FORMS_SINCE, HISTORY_SINCE,
-        IDENTITIES_SINCE, INTEGRATIONS_SINCE, LINES_SINCE, LOOPS_SINCE, MESSAGES_SINCE,
-        NUMBER_PLANS_SINCE, OUTGOING_SINCE, PHONES_SINCE, PICKUP_SINCE, PLANNING_SINCE,
-        PROMPTS_SINCE, REACH_SINCE, RECORDING_SINCE, REFUSALS_SINCE, RUNNING_EMERGENCIES_SINCE,
-        SAFE_DEFAULTS_SINCE, STORAGE_SINCE, STREAMS_SINCE, SUCCESSION_SINCE, TEAMS_SINCE,
-        TRUNKS_SINCE, UNNOTICED_STINT_SINCE,
-    },
+    versions::{FLOOR, SAFE_DEFAULTS_SINCE},
 };
 
 use crate::{
@@ -53,7 +44,7 @@ use crate::{
 };
 
 impl Command {
-    /// The first machine version that knows this command.
+    /// The machine version that this command needs.
     #[must_use]
     pub fn since(&self) -> u16 {
         match self {
@@ -71,71 +62,38 @@ impl Command {
             | Self::ContinueWork
             | Self::RemoveBinding { .. }
             | Self::DeviceAlive { .. }
-            | Self::PutCredential { .. } => 1,
-            Self::RegisterNode(node) => {
-                node.sip.iter().map(|sip| sip.transport.since()).fold(1, u16::max)
-            }
-            Self::AdmitCall(call) => call.dialog.since(),
-            Self::AdmitKnownCall(known) => known.call.dialog.since().max(CLAIMS_SINCE),
-            Self::PickUp { .. } => PICKUP_SINCE,
-            Self::LegRinging(ringing) => ringing.fact.dialog.since(),
-            Self::LegAnswered(answered) => answered.fact.dialog.since(),
-            Self::LegReport(report) | Self::LegConfirmed(report) => {
-                report.fact.dialog.as_ref().map_or(1, DialogRecord::since)
-            }
-            Self::PutBinding(put) => put.target.transport.since(),
-            Self::LegFailed(failed) => match failed.fact {
-                DeclineCause::NotAnswered
-                | DeclineCause::Refused
-                | DeclineCause::Busy
-                | DeclineCause::DeviceFailed
-                | DeclineCause::NodeFailed => 1,
-            },
-            Self::LegEnded(ended) => match ended.fact {
-                LegEnd::PeerHungUp
-                | LegEnd::PeerGone
-                | LegEnd::Done
-                | LegEnd::Failed
-                | LegEnd::PeerSilent
-                | LegEnd::TurnedAway
-                | LegEnd::HeardNobody => 1,
-            },
-            Self::Queue(command) => command.since(),
-            Self::ApplyConfiguration(all) => {
-                all.changes.iter().map(|change| change.since()).fold(2, u16::max)
-            }
-            Self::SetOutboundTrunk { .. } | Self::LegPressed(_) => 2,
-            Self::SetDuty { duty: DutySpec::Serving | DutySpec::Draining, .. }
-            | Self::HandOverLeg(_) => DUTY_SINCE,
-            Self::Converse { ask, .. } => ask.since(),
-            Self::LegAsks(asks) => match asks.fact.id {
-                RequestId::Key(_) | RequestId::Refer(_) => asks.fact.ask.since(),
-            },
-            Self::AdmitSecondCall(call) => call.target.since().max(call.dialog.since()),
-            Self::Phone(
+            | Self::PutCredential { .. }
+            | Self::PickUp { .. }
+            | Self::SetOutboundTrunk { .. }
+            | Self::LegPressed(_)
+            | Self::SetDuty { duty: DutySpec::Serving | DutySpec::Draining, .. }
+            | Self::HandOverLeg(_)
+            | Self::PutTrunkPassword { .. }
+            | Self::LegStreams(_)
+            | Self::Announce { .. }
+            | Self::SendLegHome(_)
+            | Self::LegSilent(_)
+            | Self::LegPaused(_)
+            | Self::Reseal(_)
+            | Self::Phone(
                 PhoneCommand::PutCredential { .. }
                 | PhoneCommand::PutPin { .. }
                 | PhoneCommand::Seat { .. }
+                | PhoneCommand::Lapse { .. }
                 | PhoneCommand::Dialled {
-                    code: Code::Ready | Code::NotReady(_) | Code::SignIn(_) | Code::SignOut,
+                    code:
+                        Code::Ready
+                        | Code::NotReady(_)
+                        | Code::SignIn(_)
+                        | Code::SignOut
+                        | Code::FirstMessage
+                        | Code::KeepMessage(_)
+                        | Code::SettleMessage(_)
+                        | Code::StopListening,
                     ..
                 },
-            ) => PHONES_SINCE,
-            Self::Phone(PhoneCommand::Lapse { .. }) => EARLIER_BINDINGS_SINCE,
-            Self::Phone(PhoneCommand::Dialled {
-                code:
-                    Code::FirstMessage
-                    | Code::KeepMessage(_)
-                    | Code::SettleMessage(_)
-                    | Code::StopListening,
-                ..
-            }) => MESSAGES_SINCE,
-            Self::AdmitTrunkCall(admit) => {
-                since_of_headers(&admit.passed).max(admit.call.dialog.since())
-            }
-            Self::PassHeaders(passes) => since_of_headers(&passes.fact.headers),
-            Self::LegDials(dials) => dials.fact.invite.transport.since().max(TRUNKS_SINCE),
-            Self::ReportTrunk {
+            )
+            | Self::ReportTrunk {
                 health: Health::Unchecked | Health::Reachable | Health::Unreachable,
                 registration:
                     Registration::None
@@ -144,18 +102,65 @@ impl Command {
                     | Registration::Unanswered,
                 ..
             }
-            | Self::PutTrunkPassword { .. } => TRUNKS_SINCE,
+            | Self::Prompt(
+                PromptCommand::Upload { .. }
+                | PromptCommand::Put(_)
+                | PromptCommand::Remove { languages: Languages::All | Languages::Only(_), .. },
+            )
+            | Self::Supervise {
+                ask:
+                    SupervisorRequest::Observe(Mode::Listen | Mode::Whisper | Mode::Join)
+                    | SupervisorRequest::TakeOver
+                    | SupervisorRequest::Leave,
+                ..
+            } => FLOOR,
+            Self::RegisterNode(node) => {
+                node.sip.iter().map(|sip| sip.transport.since()).fold(FLOOR, u16::max)
+            }
+            Self::AdmitCall(call) => call.dialog.since(),
+            Self::AdmitKnownCall(known) => known.call.dialog.since(),
+            Self::LegRinging(ringing) => ringing.fact.dialog.since(),
+            Self::LegAnswered(answered) => answered.fact.dialog.since(),
+            Self::LegReport(report) | Self::LegConfirmed(report) => {
+                report.fact.dialog.as_ref().map_or(FLOOR, DialogRecord::since)
+            }
+            Self::PutBinding(put) => put.target.transport.since(),
+            Self::LegFailed(failed) => match failed.fact {
+                DeclineCause::NotAnswered
+                | DeclineCause::Refused
+                | DeclineCause::Busy
+                | DeclineCause::DeviceFailed
+                | DeclineCause::NodeFailed => FLOOR,
+            },
+            Self::LegEnded(ended) => match ended.fact {
+                LegEnd::PeerHungUp
+                | LegEnd::PeerGone
+                | LegEnd::Done
+                | LegEnd::Failed
+                | LegEnd::PeerSilent
+                | LegEnd::TurnedAway
+                | LegEnd::HeardNobody => FLOOR,
+            },
+            Self::Queue(command) => command.since(),
+            Self::ApplyConfiguration(all) => {
+                all.changes.iter().map(|change| change.since()).fold(FLOOR, u16::max)
+            }
+            Self::Converse { ask, .. } => ask.since(),
+            Self::LegAsks(asks) => match asks.fact.id {
+                RequestId::Key(_) | RequestId::Refer(_) => asks.fact.ask.since(),
+            },
+            Self::AdmitSecondCall(call) => call.target.since().max(call.dialog.since()),
+            Self::AdmitTrunkCall(admit) => {
+                since_of_headers(&admit.passed).max(admit.call.dialog.since())
+            }
+            Self::PassHeaders(passes) => since_of_headers(&passes.fact.headers),
+            Self::LegDials(dials) => dials.fact.invite.transport.since(),
             Self::LegReturns(report) => match report.fact.news {
                 ReturnNews::Accepted
                 | ReturnNews::Refused
                 | ReturnNews::Failed
-                | ReturnNews::Succeeded => TRUNKS_SINCE,
+                | ReturnNews::Succeeded => FLOOR,
             },
-            Self::Prompt(
-                PromptCommand::Upload { .. }
-                | PromptCommand::Put(_)
-                | PromptCommand::Remove { languages: Languages::All | Languages::Only(_), .. },
-            ) => PROMPTS_SINCE,
             Self::LegVisits(report) => match report.fact.news {
                 VisitEvent::Played { .. }
                 | VisitEvent::Key(_)
@@ -163,25 +168,22 @@ impl Command {
                 | VisitEvent::Answer { .. }
                 | VisitEvent::KeysLost
                 | VisitEvent::SecretsLost
-                | VisitEvent::SecretIsOver => FLOWS_SINCE,
-                VisitEvent::Stored(_) => RECORDING_SINCE,
+                | VisitEvent::SecretIsOver
+                | VisitEvent::Stored(_) => FLOOR,
                 VisitEvent::TypesOn => SAFE_DEFAULTS_SINCE,
             },
-            Self::LegStreams(_) => STREAMS_SINCE,
-            Self::Announce { .. } => FLOWS_SINCE,
-            Self::SendLegHome(_) | Self::LegSilent(_) => REACH_SINCE,
-            Self::Attributed(attributed) => attributed.command.since().max(ACCESS_SINCE),
+            Self::Attributed(attributed) => attributed.command.since(),
             Self::Access(command) => match &**command {
                 AccessCommand::PutUser { grant, .. } => grant.since(),
                 AccessCommand::PutToken(token) => token.grant.since(),
                 AccessCommand::PutWebhook(spec) | AccessCommand::PutWebhookWithHeader(spec, _)
                     if spec.terms.contains(&crate::access::WebhookTerm::StaysInDefault) =>
                 {
-                    tandem_routing::versions::SAFE_DEFAULTS_SINCE
+                    SAFE_DEFAULTS_SINCE
                 }
                 AccessCommand::SetProvider(provider) => {
                     let rules = provider.iter().flat_map(|provider| &provider.rules);
-                    rules.map(|rule| rule.grant.since()).fold(ACCESS_SINCE, u16::max)
+                    rules.map(|rule| rule.grant.since()).fold(FLOOR, u16::max)
                 }
                 AccessCommand::RemoveUser(_)
                 | AccessCommand::SetPassword { .. }
@@ -196,34 +198,34 @@ impl Command {
                 | AccessCommand::RemoveWebhook { .. }
                 | AccessCommand::ReportDeliveries(_)
                 | AccessCommand::SetWebAddress(_)
-                | AccessCommand::Note(_) => ACCESS_SINCE,
-                AccessCommand::CountWrongCode(_) | AccessCommand::ReplaceSecondFactor { .. } => {
-                    IDENTITIES_SINCE
-                }
-                AccessCommand::PutWebhookWithHeader(..) => INTEGRATIONS_SINCE,
+                | AccessCommand::Note(_)
+                | AccessCommand::CountWrongCode(_)
+                | AccessCommand::ReplaceSecondFactor { .. }
+                | AccessCommand::PutWebhookWithHeader(..) => FLOOR,
                 AccessCommand::RemoveUserKeepingTokens(_) => SAFE_DEFAULTS_SINCE,
             },
             Self::History(command) => match **command {
                 HistoryCommand::SetOutcome { .. }
                 | HistoryCommand::EraseCaller { .. }
-                | HistoryCommand::ReportErased(_) => HISTORY_SINCE,
-                HistoryCommand::ReportRefused(_) => REFUSALS_SINCE,
-                HistoryCommand::ReportQuality(_) => LINES_SINCE,
-                HistoryCommand::ReportForgotten(_) | HistoryCommand::ReportErasedAfter { .. } => SAFE_DEFAULTS_SINCE,
-                HistoryCommand::GiveOutcome { .. } | HistoryCommand::TellErased { .. } => {
-                    INTEGRATIONS_SINCE
+                | HistoryCommand::ReportErased(_)
+                | HistoryCommand::ReportRefused(_)
+                | HistoryCommand::ReportQuality(_)
+                | HistoryCommand::GiveOutcome { .. }
+                | HistoryCommand::TellErased { .. } => FLOOR,
+                HistoryCommand::ReportForgotten(_) | HistoryCommand::ReportErasedAfter { .. } => {
+                    SAFE_DEFAULTS_SINCE
                 }
             },
             Self::Schedule(command) => match **command {
                 ScheduleCommand::Put { .. }
                 | ScheduleCommand::Remove(_)
                 | ScheduleCommand::Turn { .. }
-                | ScheduleCommand::SetObstacle { .. } => HISTORY_SINCE,
+                | ScheduleCommand::SetObstacle { .. } => FLOOR,
             },
             Self::Alert(command) => match **command {
                 AlertCommand::PutRule(_)
                 | AlertCommand::RemoveRule { .. }
-                | AlertCommand::Judge(_) => TEAMS_SINCE,
+                | AlertCommand::Judge(_) => FLOOR,
             },
             Self::SavedReport(command) => match **command {
                 SavedReportCommand::SetMailServer(Some(ref server))
@@ -234,7 +236,7 @@ impl Command {
                 SavedReportCommand::Put { .. }
                 | SavedReportCommand::Remove { .. }
                 | SavedReportCommand::NoteSending { .. }
-                | SavedReportCommand::SetMailServer(_) => TEAMS_SINCE,
+                | SavedReportCommand::SetMailServer(_) => FLOOR,
             },
             Self::Planning { command, .. } => match **command {
                 PlanningCommand::Import(ImportCommand::Append { ref parts, .. })
@@ -250,7 +252,7 @@ impl Command {
                     ImportCommand::Begin(_)
                     | ImportCommand::Append { .. }
                     | ImportCommand::Finish { .. },
-                ) => PLANNING_SINCE,
+                ) => FLOOR,
             },
             Self::Campaign(command) => match **command {
                 CampaignCommand::AddLeads { .. }
@@ -260,14 +262,14 @@ impl Command {
                     decision: Decision::Call | Decision::Skip | Decision::Machine,
                     ..
                 }
-                | CampaignCommand::OptOut { .. } => CAMPAIGNS_SINCE,
+                | CampaignCommand::OptOut { .. } => FLOOR,
                 CampaignCommand::Dial(ref dial) => {
                     let picks = dial.turns.iter().flat_map(|turn| &turn.picks);
                     let since = picks.map(|pick| match pick.wanted {
-                        Wanted::Plainly | Wanted::Ahead => CAMPAIGNS_SINCE,
+                        Wanted::Plainly | Wanted::Ahead => FLOOR,
                         Wanted::NotAtAll => SAFE_DEFAULTS_SINCE,
                     });
-                    since.fold(CAMPAIGNS_SINCE, u16::max)
+                    since.fold(FLOOR, u16::max)
                 }
                 CampaignCommand::ChangeLeads(_) | CampaignCommand::NoteRefusals { .. } | CampaignCommand::CompleteRefusals { .. } => {
                     SAFE_DEFAULTS_SINCE
@@ -277,23 +279,22 @@ impl Command {
                 FormCommand::SavePage(_)
                 | FormCommand::PutArticles(_)
                 | FormCommand::ChangeReview(_)
-                | FormCommand::NoteDrawn { .. } => FORMS_SINCE,
+                | FormCommand::NoteDrawn { .. } => FLOOR,
             },
-            Self::Reseal(_) => ENCRYPTION_SINCE,
             Self::Merge(command) => match **command {
                 MergeCommand::Past { ref facts, .. }
                     if facts.iter().any(|fact| matches!(fact, Past::Worked(_) | Past::LegMinutes { .. })) =>
                 {
                     SAFE_DEFAULTS_SINCE
                 }
-                MergeCommand::Past { .. } | MergeCommand::Live { .. } | MergeCommand::Back(_) => {
-                    ALONE_SINCE
-                }
-                MergeCommand::Register(_) => UNNOTICED_STINT_SINCE,
-                MergeCommand::Succeed => SUCCESSION_SINCE,
+                MergeCommand::Past { .. }
+                | MergeCommand::Live { .. }
+                | MergeCommand::Back(_)
+                | MergeCommand::Register(_)
+                | MergeCommand::Succeed => FLOOR,
             },
             Self::Outgoing(command) => match &**command {
-                OutgoingCommand::Call { target, .. } => target.since().max(OUTGOING_SINCE),
+                OutgoingCommand::Call { target, .. } => target.since(),
                 OutgoingCommand::PutRanges(_)
                 | OutgoingCommand::CallerIsRegistered(_)
                 | OutgoingCommand::Register {
@@ -303,21 +304,21 @@ impl Command {
                         | RegisterCommand::Finish { .. }
                         | RegisterCommand::Remove { .. },
                     ..
-                } => NUMBER_PLANS_SINCE,
+                } => FLOOR,
                 OutgoingCommand::Running(RunningCommand::Report(report)) => {
                     let phone = report.call.origin.return_to.as_ref();
-                    RUNNING_EMERGENCIES_SINCE.max(phone.map_or(1, |phone| phone.transport.since()))
+                    phone.map_or(FLOOR, |phone| phone.transport.since())
                 }
                 OutgoingCommand::Running(
                     RunningCommand::Take { .. } | RunningCommand::GiveUp { .. },
-                ) => RUNNING_EMERGENCIES_SINCE,
+                ) => FLOOR,
                 OutgoingCommand::Unwanted(_)
                 | OutgoingCommand::HangsUpAsUnwanted(_)
                 | OutgoingCommand::Blocked(_) => SAFE_DEFAULTS_SINCE,
                 OutgoingCommand::WrongNumber(_)
                 | OutgoingCommand::Promise { .. }
                 | OutgoingCommand::CancelPromise { .. }
-                | OutgoingCommand::NoteEmergency(_) => OUTGOING_SINCE,
+                | OutgoingCommand::NoteEmergency(_) => FLOOR,
             },
             Self::Recording(command) => match **command {
                 RecordingCommand::ReportStored(_)
@@ -325,7 +326,7 @@ impl Command {
                 | RecordingCommand::ReportStore(None | Some(Unfit::Full | Unfit::Failing))
                 | RecordingCommand::Hold { .. }
                 | RecordingCommand::LiftHold { .. }
-                | RecordingCommand::Erase { .. } => RECORDING_SINCE,
+                | RecordingCommand::Erase { .. } => FLOOR,
                 RecordingCommand::ConfirmRestore | RecordingCommand::CountLostTime => {
                     SAFE_DEFAULTS_SINCE
                 }
@@ -335,20 +336,12 @@ impl Command {
                     | StorageCommand::Report { .. }
                     | StorageCommand::ReportErasureSent { .. }
                     | StorageCommand::SkipOrdinals(_)
-                    | StorageCommand::RepeatErasure { .. } => STORAGE_SINCE,
+                    | StorageCommand::RepeatErasure { .. } => FLOOR,
                 },
             },
-            Self::Supervise {
-                ask:
-                    SupervisorRequest::Observe(Mode::Listen | Mode::Whisper | Mode::Join)
-                    | SupervisorRequest::TakeOver
-                    | SupervisorRequest::Leave,
-                ..
-            }
-            | Self::LegPaused(_) => RECORDING_SINCE,
             Self::Drill(command) => match &**command {
                 DrillCommand::Begin { steps, .. } | DrillCommand::PutSchedule { steps, .. } => {
-                    steps.iter().map(Step::since).fold(DRILLS_SINCE, u16::max)
+                    steps.iter().map(Step::since).fold(FLOOR, u16::max)
                 }
                 DrillCommand::BeginScheduled(_)
                 | DrillCommand::RemoveSchedule(_)
@@ -359,8 +352,8 @@ impl Command {
                 | DrillCommand::OpenLines { .. }
                 | DrillCommand::Staff(_)
                 | DrillCommand::CloseLines(_)
-                | DrillCommand::SetTestCalls(_) => DRILLS_SINCE,
-                DrillCommand::SetEncryption(_) => ENCRYPTED_DRILLS_SINCE,
+                | DrillCommand::SetTestCalls(_)
+                | DrillCommand::SetEncryption(_) => FLOOR,
             },
         }
     }
@@ -372,7 +365,7 @@ impl Command {
     pub fn check_version(&self, in_force: u16) -> Result<(), Rejection> {
         let needs = self.since();
         // Before there is a cluster there is no version.
-        if needs <= in_force.max(1) {
+        if needs <= in_force.max(FLOOR) {
             Ok(())
         } else {
             Err(Rejection::VersionMustBeInForce { needs, in_force })
@@ -407,21 +400,22 @@ fn since_of_headers(headers: &[PassedHeader]) -> u16 {
         | PassedName::AssertedIdentity
         | PassedName::UserToUser
         | PassedName::Diversion
-        | PassedName::HistoryInfo => TRUNKS_SINCE,
-        PassedName::MaxForwards => LOOPS_SINCE,
+        | PassedName::HistoryInfo
+        | PassedName::MaxForwards => FLOOR,
     };
-    headers.iter().map(since).fold(TRUNKS_SINCE, u16::max)
+    headers.iter().map(since).fold(FLOOR, u16::max)
 }
 
 impl Grant {
     fn since(&self) -> u16 {
         match self.role {
-            _ if self.stays_in_default => tandem_routing::versions::SAFE_DEFAULTS_SINCE,
-            _ if self.purview.is_some() => TEAMS_SINCE,
-            Role::Admin | Role::Engineer | Role::Supervisor | Role::Agent | Role::Viewer => {
-                ACCESS_SINCE
-            }
-            Role::Wallboard => TEAMS_SINCE,
+            _ if self.stays_in_default => SAFE_DEFAULTS_SINCE,
+            Role::Admin
+            | Role::Engineer
+            | Role::Supervisor
+            | Role::Agent
+            | Role::Viewer
+            | Role::Wallboard => FLOOR,
         }
     }
 }
@@ -429,9 +423,7 @@ impl Grant {
 impl Transport {
     fn since(self) -> u16 {
         match self {
-            Self::Udp | Self::Tcp => 1,
-            Self::Tls => ENCRYPTION_SINCE,
-            Self::Line => LINES_SINCE,
+            Self::Udp | Self::Tcp | Self::Tls | Self::Line => FLOOR,
         }
     }
 }
@@ -443,10 +435,10 @@ impl DialogRecord {
             DialogStage::Early | DialogStage::Confirmed => {}
         }
         match self.protection {
-            Protection::Plain | Protection::SecuredHops => self.transport.since(),
-            Protection::Srtp | Protection::OpportunisticSrtp => {
-                ENCRYPTION_SINCE.max(self.transport.since())
-            }
+            Protection::Plain
+            | Protection::SecuredHops
+            | Protection::Srtp
+            | Protection::OpportunisticSrtp => self.transport.since(),
         }
     }
 }
@@ -454,16 +446,18 @@ impl DialogRecord {
 impl AgentRequest {
     fn since(&self) -> u16 {
         match self {
-            Self::Hold | Self::Resume | Self::Join | Self::Complete | Self::Replace { .. } => {
-                CONVERSATIONS_SINCE
-            }
-            Self::Transfer(target) | Self::Consult(target) => target.since(),
-            Self::Record
+            Self::Hold
+            | Self::Resume
+            | Self::Join
+            | Self::Complete
+            | Self::Replace { .. }
+            | Self::Record
             | Self::PauseRecording
             | Self::ResumeRecording
             | Self::Collect(_)
-            | Self::AskForHelp => RECORDING_SINCE,
-            Self::Drop(_) => CONFERENCES_SINCE,
+            | Self::AskForHelp
+            | Self::Drop(_) => FLOOR,
+            Self::Transfer(target) | Self::Consult(target) => target.since(),
         }
     }
 }
@@ -480,7 +474,7 @@ impl Step {
             | Kind::SiteIsolate
             | Kind::LinkLoss
             | Kind::Restore
-            | Kind::Observe => DRILLS_SINCE,
+            | Kind::Observe => FLOOR,
         }
     }
 }
@@ -488,8 +482,7 @@ impl Step {
 impl Target {
     fn since(&self) -> u16 {
         match self {
-            Self::Agent(_) | Self::Queue(_) | Self::Dialled { .. } => CONVERSATIONS_SINCE,
-            Self::Emergency(_) => RUNNING_EMERGENCIES_SINCE,
+            Self::Agent(_) | Self::Queue(_) | Self::Dialled { .. } | Self::Emergency(_) => FLOOR,
         }
     }
 }

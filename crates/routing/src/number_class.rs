@@ -1,7 +1,7 @@
 //! Which outside numbers are national, foreign or premium.
 //!
 //! That is decided inside the log, so every node must go by the same [`NumberRanges`]. They are a row, which the leader
-//! renews from its release's data (ADR 23). Until a cluster has that row, it goes by the tables of release 0.3.0.
+//! renews from its release's data (ADR 23). Until its first leader has done so, a cluster goes by the short tables here.
 
 use std::sync::LazyLock;
 
@@ -56,7 +56,7 @@ pub struct PremiumRange {
 }
 
 impl NumberRanges {
-    /// Old entries were decided by these, so they never change.
+    /// The previous release decides by these too, so a change needs a machine version.
     #[must_use]
     pub fn first() -> &'static Self {
         static FIRST: LazyLock<NumberRanges> = LazyLock::new(|| {

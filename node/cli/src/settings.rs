@@ -10,7 +10,7 @@ use tandem_proto::api::v1::{
 use tandem_routing::{
     ids::TenantId,
     settings::{Change, Edit, Entry, Kind, Setting, Shape, Values, campaign},
-    versions::LAST_RELEASED,
+    versions::FLOOR,
 };
 
 use super::{
@@ -87,7 +87,7 @@ pub(super) async fn put<E: Entry>(
         let protects = |key| campaign::PROTECTIONS.iter().any(|setting| setting.key == key);
         settings.retain(|setting| !protects(setting.key) || values.contains_key(setting.key));
     }
-    let is_new = |setting: &Setting| setting.since > LAST_RELEASED;
+    let is_new = |setting: &Setting| setting.since > FLOOR;
     if settings.iter().any(|setting| is_new(setting)) {
         // During an upgrade the cluster refuses even to reset a new setting. So it is reset only where it has a value.
         let (kind, tenant) = (E::KIND.word().to_owned(), owner(session, E::KIND));

@@ -153,8 +153,7 @@ pub(crate) async fn record(origin: Origin, note: Note, core: Arc<Core>) {
     loop {
         match core.decide(command.clone(), Some(key.clone()), TRY_WITHIN, Then::Forget).await {
             Ok(Ok(_)) => return,
-            // During an upgrade there is no audit yet.
-            Ok(Err(tandem_cluster::command::Rejection::VersionMustBeInForce { .. })) => return,
+
             Ok(Err(error)) => return tracing::warn!(call, %error, "the audit lacks a record"),
             Err(error) if began.elapsed() > TRIED_FOR => {
                 return tracing::warn!(call, %error, "the audit may lack a record");

@@ -12,7 +12,6 @@ use tandem_cluster::{
 use tandem_routing::{
     NoOutcome,
     command::{Command as QueueCommand, Rejection as QueueRejection, Reply as QueueReply},
-    versions::ACCESS_SINCE,
 };
 use tonic::{Code, Status};
 
@@ -70,7 +69,7 @@ impl Api {
     ) -> Result<Result<Outcome, ProposeError>, Status> {
         let (key, core) = (self.own_key(idempotency_key)?, self.core()?);
         self.may_give_listening(&command)?;
-        let command = core.attribute(self.origin(&core), command);
+        let command = command.by(self.origin(&core));
         let result = core.decide(command, key, within, Then::Forget).await;
         if let Ok(Err(rejection)) = &result
             && code_of(rejection) == Code::PermissionDenied
@@ -102,10 +101,6 @@ impl Api {
 
     /// Records what is about to be done outside the log.
     pub(crate) async fn note_first(&self, note: Note) -> Result<(), Status> {
-        // During an upgrade there is no audit yet, and only the operator's certificate.
-        if self.core()?.view(|replica, _| replica.0.header().machine_version < ACCESS_SINCE) {
-            return Ok(());
-        }
         self.propose(AccessCommand::Note(note).into(), String::new()).await.map(drop)
     }
 

@@ -71,7 +71,6 @@ use crate::{
     },
     cluster::{
         consensus::{Core, ReadError},
-        server::no_member,
         storage::{Store, history, read_aside},
     },
     errors::unreadable_history,
@@ -148,7 +147,7 @@ impl Api {
     }
 
     fn core(&self) -> Result<Arc<Core>, Status> {
-        self.membership.core().ok_or_else(no_member)
+        self.membership.member()
     }
 
     /// Looks at the state, as fresh as it is asked for.

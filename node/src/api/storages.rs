@@ -8,7 +8,7 @@ use tandem_cluster::{
     },
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::{name::Name, versions::STORAGE_SINCE};
+use tandem_routing::name::Name;
 use tonic::{Request, Response, Status};
 
 use crate::{
@@ -227,12 +227,7 @@ impl Storages for Api {
     ) -> Result<Response<api::Storage>, Status> {
         let asked = request.into_inner();
         let name = name("name", &asked.name)?;
-        let (_, version) = self.read(CURRENT, |machine| machine.header().machine_version).await?;
-        if version < STORAGE_SINCE {
-            return Err(unchanged(format!(
-                "storages need machine version {STORAGE_SINCE}, and the cluster has {version}; finish the upgrade first"
-            )));
-        }
+
         let present = self.storage_named(&name).await?;
         let settings = self.settings_of_storage(&asked, name, present.as_ref()).await?;
         let claim = self.claim_storage(&asked, &settings, present.as_ref()).await?;

@@ -109,5 +109,5 @@ fn attributed(
 ) -> Command {
     let author = Author { tenant: TenantId::CLUSTER, proof, name };
     let origin = Origin { author, call: call.to_owned(), source: String::new(), utc: core.utc() };
-    core.attribute(origin, command.into())
+    command.into().by(origin)
 }

@@ -14,7 +14,6 @@ use crate::{
     cluster::{
         consensus::Core,
         liveness::Moment,
-        server::no_member,
         status::takes_calls::{self, Takes},
         transport::{Claim, Purpose, own_relay},
     },
@@ -100,7 +99,9 @@ fn to<T>(
     node: NodeId,
     message: T,
 ) -> Result<(DrillPeerClient<Channel>, Request<T>), Status> {
-    let (record, (_, disk)) = (core.record(node).ok_or_else(no_member)?, core.peer(node)?);
+    let record =
+        core.record(node).ok_or_else(|| Status::unavailable(format!("{node} is no member")))?;
+    let (_, disk) = core.peer(node)?;
     let channel = core.peers.channel(record.raft_address(), Purpose::Drill);
     let channel = channel.map_err(|error| Status::unavailable(error.to_string()))?;
     Ok((DrillPeerClient::new(channel), core.signed(node, disk, message)))
@@ -129,7 +130,7 @@ pub(super) async fn catch_up(core: &Core) {
 
 impl Drills {
     fn core_for<T>(&self, request: &Request<T>) -> Result<std::sync::Arc<Core>, Status> {
-        let core = self.membership.core().ok_or_else(no_member)?;
+        let core = self.membership.member()?;
         core.member.accept(&Claim::read(request.metadata())?)?;
         Ok(core)
     }

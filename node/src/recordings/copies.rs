@@ -14,7 +14,7 @@ use tandem_cluster::{
     },
 };
 use tandem_proto::{api::v1::ResealReply, cluster::v1 as wire};
-use tandem_routing::{name::CallerNumber, time::Millis, versions::RECORDING_SINCE};
+use tandem_routing::{name::CallerNumber, time::Millis};
 use tonic::Status;
 
 use super::{
@@ -306,9 +306,6 @@ impl Store {
         core: &Core,
         counts: &mut ResealReply,
     ) -> Result<(), Status> {
-        if core.store.read(|replica, _| replica.0.header().machine_version) < RECORDING_SINCE {
-            return Ok(());
-        }
         let nodes = core.others().into_iter().chain([core.member.node]);
         for done in join_all(nodes.map(|node| self.reseal_at(core, node))).await {
             let done = done?;

@@ -7,7 +7,7 @@ use std::{
 };
 
 use tandem_cluster::recording::{RecordingCommand, Unfit};
-use tandem_routing::versions::{RECORDING_SINCE, SAFE_DEFAULTS_SINCE};
+use tandem_routing::versions::SAFE_DEFAULTS_SINCE;
 
 use super::Store;
 use crate::{
@@ -122,8 +122,7 @@ impl Store {
             before = cause;
             RECORDING_STORE_FIT.gauge(&[]).set(u8::from(cause.is_none()));
             let is_news = core.store.read(|replica, _| {
-                replica.0.header().machine_version >= RECORDING_SINCE
-                    && replica.0.unfit_stores().get(&core.member.node).map(|row| row.cause) != cause
+                replica.0.unfit_stores().get(&core.member.node).map(|row| row.cause) != cause
             });
             if is_news && core.lease.is_held() {
                 let report =

@@ -38,10 +38,7 @@ use tonic::Status;
 
 use self::{collect::Source, compacting::Compacting, file::Files, sending::Sending};
 use crate::{
-    cluster::{
-        consensus::Core,
-        server::{Membership, no_member},
-    },
+    cluster::{consensus::Core, server::Membership},
     outbound,
     recording_folder::Folder,
 };
@@ -107,7 +104,7 @@ impl Store {
     }
 
     fn core(&self) -> Result<Arc<Core>, Status> {
-        self.membership.core().ok_or_else(no_member)
+        self.membership.member()
     }
 
     /// Works on the files at the usual priority, for what a caller or a relay waits on.

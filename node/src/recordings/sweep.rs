@@ -20,7 +20,7 @@ use tandem_cluster::{
         catalog::{Entry, Made},
     },
 };
-use tandem_routing::{time::Millis, versions::RECORDING_SINCE};
+use tandem_routing::time::Millis;
 use tonic::Status;
 
 use super::{
@@ -64,9 +64,7 @@ struct Shared {
 }
 
 fn may_tend(core: &Core) -> bool {
-    core.lease.is_held()
-        && !core.alone.is_serving()
-        && core.store.read(|replica, _| replica.0.header().machine_version) >= RECORDING_SINCE
+    core.lease.is_held() && !core.alone.is_serving()
 }
 
 impl Store {

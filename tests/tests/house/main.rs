@@ -11,6 +11,7 @@ mod dependencies;
 mod deploy;
 mod documents;
 mod features;
+mod floor;
 mod imports;
 mod limits;
 mod manual;

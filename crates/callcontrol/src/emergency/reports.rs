@@ -12,7 +12,6 @@ use tandem_cluster::{
         running::{EmergencyLeg, EmergencyStage, RunningCommand, RunningEmergency},
     },
 };
-use tandem_routing::versions::RUNNING_EMERGENCIES_SINCE;
 
 use super::{LocalCall, views::end};
 use crate::{
@@ -125,7 +124,7 @@ impl CallControl {
 
 impl Core {
     pub(super) fn may_report(&self, now: Now) -> bool {
-        self.may_act(now) && self.trunks.machine_version >= RUNNING_EMERGENCIES_SINCE
+        self.may_act(now)
     }
 
     pub(super) fn propose_running(&mut self, command: RunningCommand, purpose: TicketUse) {

@@ -113,7 +113,7 @@ impl CallControl {
         }
         let (called, otherwise) = (called.remove(0), called);
         let caller = caller(&request, trust, &dialect);
-        let passed = passing::of_invite(&request, trust, core.trunks.machine_version);
+        let passed = passing::of_invite(&request, trust);
         let call = NewCall { trunk, otherwise, caller, passed, ..NewCall::new(kind, called) };
         self.accept_invite(now, Incoming { server_tx, request, source, to_tag, policy }, call);
     }
@@ -222,7 +222,7 @@ impl Core {
         let (trunk, passed) = (leg.trunk.name.clone(), pending.passed.clone());
         leg.stage = Stage::Admitting(pending);
         let second = leg.second_call(&call.dialog, &call.media);
-        let is_plain = !self.trunks.are_in_force() || trunk.is_none() && passed.is_empty();
+        let is_plain = trunk.is_none() && passed.is_empty();
         let command = match second {
             Some(second) => second,
             None if is_plain => Command::AdmitCall(Box::new(call)),

@@ -277,10 +277,7 @@ impl Core {
                 self.never_taken(leg, told.fact);
                 self.reconcile(now, leg);
             }
-            // Until all nodes are upgraded, the caller of a silent phone gets no music.
-            Ok(Err(Rejection::VersionMustBeInForce { .. })) if told.fact == Fact::Silent => {
-                self.tell_next(leg);
-            }
+
             Ok(Err(rejection @ Rejection::AnotherNodeMustServe)) => {
                 self.note(Note::ProposalRefused { leg: Some(leg.id), why: rejection.to_string() });
                 self.set_timer(leg.id, TimerKind::Reinvite, now.instant + REINVITE_AGAIN);

@@ -17,7 +17,6 @@ use tandem_flow::{
     limits::LISTENER_CHOOSES_MS,
     play::{Piece, Play, Start, Then},
 };
-use tandem_routing::versions::MESSAGES_SINCE;
 
 use super::{
     AnyLeg, Leg,
@@ -109,7 +108,7 @@ impl Core {
         if let Some(Dialled::Code { phone, listening, step, .. }) = leg.dialled.as_deref()
             // The log may pause them for a first message after they have hung up.
             && (listening.is_some()
-                || matches!(step, FeatureCallState::Waiting) && self.trunks.machine_version >= MESSAGES_SINCE)
+                || matches!(step, FeatureCallState::Waiting))
         {
             let command =
                 Command::Phone(PhoneCommand::Dialled { phone: *phone, code: Code::StopListening });

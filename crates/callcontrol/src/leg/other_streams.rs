@@ -1,7 +1,6 @@
 //! Tells the log which streams a leg has refused, so that a new owner can repeat them in its offers.
 
 use tandem_cluster::calls::streams::{RefusedStream, RefusedStreams};
-use tandem_routing::versions::STREAMS_SINCE;
 use tandem_sip::sdp::{OtherStreams, StreamLine};
 
 use super::{SipLeg, facts::Fact};
@@ -24,10 +23,7 @@ impl SipLeg {
 
 impl Core {
     pub(super) fn report_other_streams(&mut self, leg: &mut SipLeg) {
-        if leg.view.is_none()
-            || !leg.is_established()
-            || self.trunks.machine_version < STREAMS_SINCE
-        {
+        if leg.view.is_none() || !leg.is_established() {
             return;
         }
         let streams = leg.refused_streams();

@@ -19,7 +19,7 @@ use tandem_cluster::{
     limits::{PASSED_BYTES_MAX, PASSED_HEADERS_MAX},
     signalling::Shown,
 };
-use tandem_routing::versions::{LOOPS_SINCE, PASS_PRIVATE_SINCE, SAFE_DEFAULTS_SINCE};
+use tandem_routing::versions::SAFE_DEFAULTS_SINCE;
 use tandem_sip::{
     identity::{self, Presentation, Trust},
     limits::MAX_FORWARDS_INITIAL,
@@ -64,7 +64,7 @@ fn shares_identities(trust: Trust) -> bool {
 }
 
 /// What passes from a caller's INVITE.
-pub(crate) fn of_invite(invite: &Request, trust: Trust, machine_version: u16) -> Vec<PassedHeader> {
+pub(crate) fn of_invite(invite: &Request, trust: Trust) -> Vec<PassedHeader> {
     let names = [SessionId, AssertedIdentity, UserToUser, Diversion, HistoryInfo];
     let names = names.into_iter().filter(|it| *it != AssertedIdentity || shares_identities(trust));
     let mut privacy = privacy_of(&invite.headers);
@@ -76,9 +76,7 @@ pub(crate) fn of_invite(invite: &Request, trust: Trust, machine_version: u16) ->
         privacy.insert(0, "id");
     }
     let mut first = privacy_header(&privacy);
-    if let Some(hops @ ..MAX_FORWARDS_INITIAL) = invite.max_forwards
-        && machine_version >= LOOPS_SINCE
-    {
+    if let Some(hops @ ..MAX_FORWARDS_INITIAL) = invite.max_forwards {
         first.push(PassedHeader { name: MaxForwards, value: hops.to_string() });
     }
     collect(&invite.headers, first, names)
@@ -206,9 +204,8 @@ impl Core {
 
     /// True for a trunk that may get what privacy was asked for.
     fn keeps_private(&self, state: &TrunkState) -> bool {
-        // Before there is the setting, the nodes of the earlier release pass them too.
-        let since = if state.is_in_log() { PASS_PRIVATE_SINCE } else { SAFE_DEFAULTS_SINCE };
-        let is_too_early = self.trunks.machine_version < since;
+        // Nodes of release 0.4.0 pass them to every trusted trunk of a node's own settings.
+        let is_too_early = !state.is_in_log() && self.trunks.machine_version < SAFE_DEFAULTS_SINCE;
         (is_too_early || state.trunk.pass_private) && shares_identities(state.trust())
     }
 
@@ -311,7 +308,7 @@ impl Core {
 
     /// Tells the log the headers of the peer's BYE, before it learns of the BYE itself.
     pub(crate) fn pass_bye(&mut self, leg: &mut SipLeg, headers: &Headers) {
-        if leg.is_established() && self.trunks.are_in_force() {
+        if leg.is_established() {
             leg.trunk.of_bye = collect(headers, Vec::new(), [SessionId, UserToUser]);
             if !leg.trunk.of_bye.is_empty() {
                 self.tell(leg, Fact::Passes(PassedIn::Bye));

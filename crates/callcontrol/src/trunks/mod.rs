@@ -27,7 +27,6 @@ use tandem_cluster::{calls::trunk::password_context, command::Command, seal};
 use tandem_routing::{
     name::Name,
     trunk::{Identity, Transport as TrunkTransport, Trunk},
-    versions::TRUNKS_SINCE,
 };
 use tandem_sip::{
     auth::DigestClient,
@@ -118,11 +117,6 @@ impl Trunks {
 
     pub(crate) fn next_due(&self) -> Option<Instant> {
         self.due
-    }
-
-    /// False until every node of the cluster knows the commands for trunks and passed headers.
-    pub(crate) fn are_in_force(&self) -> bool {
-        self.machine_version >= TRUNKS_SINCE
     }
 
     /// A new epoch has dropped all transactions, and the log counts none of our reports any more.

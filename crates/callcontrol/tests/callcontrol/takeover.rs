@@ -343,10 +343,10 @@ fn a_node_that_stops_within_its_lease() {
 }
 
 // Goal: in-dialog requests of a peer that still speaks to the node that lost the leg: a BYE is
-// answered, anything else is not told that its call is over. Here no leg goes home, because not all nodes are upgraded.
+// answered, anything else is not told that its call is over. The leg does not come home meanwhile, because the log stands still.
 #[test]
 fn requests_to_the_node_that_lost_the_leg() {
-    let mut world = World::founded(11, Net::clean(), 2, 3_600_000).with_queue();
+    let mut world = World::new(11, Net::clean()).with_queue();
     world.add_caller("carol", 1);
     world.add_agent("amy", 2);
     world.ua("carol").invite(NUMBER);
@@ -354,17 +354,23 @@ fn requests_to_the_node_that_lost_the_leg() {
     world.run(3_000);
     // The carrier refuses the taker's re-INVITE, and goes on speaking to node 1.
     world.ua("carol").plan.reinvited = Respond::Status(488);
-    world.freeze_node(1, 2_500);
-    world.run(5_000);
-    assert_ne!(owner_of(&world, "carol"), 1);
+    world.freeze_node(1, 4_000);
+    world.run(3_900);
+    let taker = owner_of(&world, "carol");
+    assert_ne!(taker, 1);
+    world.isolated.insert(taker);
+    world.run(500);
+    world.quorum = false;
+    world.isolated.clear();
     let index = world.see("carol").calls.len() - 1;
     world.ua("carol").reinvite(index, "sendonly");
-    world.run(3_000);
+    world.run(5_000);
     let finals = &world.see("carol").call().finals;
     assert_eq!(finals.last().unwrap(), &("INVITE".to_owned(), 500), "not 481");
     world.ua("carol").hang_up();
-    world.run(3_000);
-    // Its BYE reached a node that cannot tell the log. The silence does.
+    world.run(5_000);
+    // Its BYE reached a node that cannot tell the log. The leg's next owner finds the caller gone.
+    world.quorum = true;
     world.run(120_000);
     assert_eq!(world.connected(), 0, "{}", world.describe());
     all_over(&mut world);

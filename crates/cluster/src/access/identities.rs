@@ -4,7 +4,7 @@
 //! which that name has been theirs. Records name a tenant by its id, so a removed tenant leaves its name behind.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{name::Name, table::Row, time::ClusterTime, versions::IDENTITIES_SINCE};
+use tandem_routing::{name::Name, table::Row, time::ClusterTime};
 
 use super::Grant;
 use crate::{
@@ -57,9 +57,6 @@ impl Machine {
 
     /// Follows the agents and tenants that the running command has added or removed.
     pub(crate) fn follow_identities(&mut self) {
-        if self.header().machine_version < IDENTITIES_SINCE {
-            return;
-        }
         let (at, mut leavers) = (self.now(), Vec::new());
         for (id, before) in self.queue.agents().changed() {
             match (before, self.queue.agents().get(id)) {
@@ -94,9 +91,7 @@ impl Machine {
     pub(super) fn check_agent_of(&self, grant: &Grant) -> Result<(), Rejection> {
         let is_missing =
             |(tenant, name): (TenantId, Name)| self.queue.agent_named(tenant, &name).is_none();
-        if self.header().machine_version >= IDENTITIES_SINCE
-            && grant.acts_for().is_some_and(is_missing)
-        {
+        if grant.acts_for().is_some_and(is_missing) {
             return Err(Rejection::AgentMustExist);
         }
         Ok(())

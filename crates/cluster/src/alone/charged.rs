@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::contact_bytes,
     time::{ClusterTime, Millis},
-    versions::MERGED_FEATURES_SINCE,
 };
 
 use super::Past;
@@ -82,7 +81,7 @@ impl Machine {
         if let Some((_, day)) = earlier.flatten() {
             self.free_recorded(tenant, &day);
         }
-        let may_wait = !self.is_alone() && self.header().machine_version >= MERGED_FEATURES_SINCE;
+        let may_wait = !self.is_alone();
         if let Some(Past::Recorded(day)) =
             self.withhold(may_wait.then_some(contact), Past::Recorded(about.share(length)))
         {

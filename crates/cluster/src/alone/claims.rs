@@ -1,7 +1,7 @@
 //! Legs that the majority keeps at a merge, although the lone site has acted for them. Their peers and relays may have seen
 //! the site's numbers, and would refuse lower ones.
 
-use tandem_routing::{command::Event, versions::MERGED_COURSE_SINCE};
+use tandem_routing::command::Event;
 
 use super::{Contest, Evidence, Step, contest::Leap};
 use crate::{
@@ -13,30 +13,23 @@ use crate::{
 impl Machine {
     /// The site's account does not count. It may have claimed legs, so their peers are asked with higher numbers.
     pub(super) fn overrule(&mut self, theirs: &Contest, rival: ContactId, events: &mut Vec<Event>) {
-        let ours = self.contests.update(&rival, |row| row.claims = row.claims.max(theirs.claims));
+        self.contests.update(&rival, |row| row.claims = row.claims.max(theirs.claims));
         for leg in &theirs.legs {
-            if self.header().machine_version >= MERGED_COURSE_SINCE {
-                self.pass_claims(*leg, theirs.claims, events);
-            } else if ours.is_none() {
-                self.ask_again(*leg, Leap::past(theirs.claims), events);
-            }
+            self.pass_claims(*leg, theirs.claims, events);
         }
     }
 
     /// A copy that has inherited a contest outranks the majority at the relays without any claim.
     pub(super) fn count_inherited_claim(&mut self, contact: ContactId) {
         // A caller who is not heard is asked again in any case.
-        if self.header().machine_version >= MERGED_COURSE_SINCE
-            && self.contests.get(&contact).is_some_and(|row| row.evidence == Evidence::Heard)
-        {
+        if self.contests.get(&contact).is_some_and(|row| row.evidence == Evidence::Heard) {
             self.contests.update(&contact, |row| row.claims = row.claims.max(1));
         }
     }
 
     /// True when the site has never heard this caller, and another site has claimed them since its copy began.
     pub(super) fn is_outdated(&self, theirs: &Contest, caller: &Leg) -> bool {
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && theirs.is_unheard()
+        theirs.is_unheard()
             && self.legs().get(&caller.id).is_some_and(|ours| {
                 ours.stands()
                     && ours.epoch.0 > caller.epoch.0 + Leap::CLAIM.epochs / 2
@@ -46,9 +39,6 @@ impl Machine {
 
     /// The site's account counts, but a leg that it has ended may go on here under another contact.
     pub(super) fn overrule_other_contacts(&mut self, theirs: &Contest, events: &mut Vec<Event>) {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return;
-        }
         for id in &theirs.legs {
             let is_majoritys = |leg: &Leg| {
                 self.contests.get(&leg.contact).is_none_or(|row| row.step != Step::Merged)

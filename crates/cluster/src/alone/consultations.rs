@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     entity::{Colleague, QueueInterval},
     name::Name,
-    versions::MERGED_FEATURES_SINCE,
 };
 
 use super::{Contest, Figure, Merged, Past, Sums, lane};
@@ -83,17 +82,13 @@ impl Contest {
 }
 
 impl Machine {
-    pub(super) fn notes_consultations(&self) -> bool {
-        self.header().machine_version >= MERGED_FEATURES_SINCE
-    }
-
     fn consultation_with(
         &self,
         colleague: &Colleague,
         part: ConsultationPart,
     ) -> Option<Consultation> {
         let queue = self.queue.queues().get(&colleague.queue?)?;
-        self.notes_consultations().then(|| Consultation {
+        Some(Consultation {
             offer: colleague.offer,
             tenant: queue.tenant,
             queue: queue.name.clone(),

@@ -10,10 +10,7 @@ use tandem_routing::{
     name::Name,
     table::Table,
     time::ClusterTime,
-    versions::{
-        MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, MOVED_CALLS_SINCE, OTHER_SITES_SINCE,
-        SAFE_DEFAULTS_SINCE,
-    },
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use super::{Absence, Figure, FormerStandby, Past, Sums, lane};
@@ -157,14 +154,9 @@ impl Machine {
         &self.contests
     }
 
-    pub(super) fn minds_other_sites(&self) -> bool {
-        self.header().machine_version >= OTHER_SITES_SINCE
-    }
-
     /// True when the running command has brought this call from a lone site. Its legs are new only to this side.
     pub(crate) fn is_being_merged(&self, contact: ContactId) -> bool {
-        self.header().machine_version >= MERGED_FEATURES_SINCE
-            && self.contests.get(&contact).is_some_and(|row| row.step == Step::Merged)
+        self.contests.get(&contact).is_some_and(|row| row.step == Step::Merged)
             && self.contests.changed().any(|(id, _)| *id == contact)
     }
 
@@ -243,13 +235,8 @@ impl Machine {
         let row = self.queue.contacts().get(&contact);
         let own = row
             .filter(|row| matches!(row.state, ContactState::Connected { .. }) && !row.is_placed());
-        let colleagues = if self.notes_consultations() {
-            None
-        } else {
-            self.queue.colleagues().get(&contact).and_then(|row| row.queue)
-        };
-        let queues = own.map(|row| row.queue).into_iter().chain(colleagues);
-        queues.filter_map(|id| self.queue.queues().get(&id)).map(|row| row.name.clone()).collect()
+        let queue = own.and_then(|row| self.queue.queues().get(&row.queue));
+        queue.map(|row| row.name.clone()).into_iter().collect()
     }
 
     /// The majority is about to take a leg over. It is contested if its caller's audio passes a site that is away.
@@ -260,8 +247,7 @@ impl Machine {
         };
         if self.absence_of(site).is_none() {
             // A standby that has not heard the end of its merge opens its copy again, with all the calls that it has given back.
-            let may_be_in_a_copy = self.header().machine_version >= MOVED_CALLS_SINCE
-                && self.standby_of(self.site_of(leg.owner)) == Some(leg.owner.node);
+            let may_be_in_a_copy = self.standby_of(self.site_of(leg.owner)) == Some(leg.owner.node);
             if self.standby_of(site).is_some() || may_be_in_a_copy {
                 // The site may be alone and asking already, if there has been no leader to notice that.
                 self.leap(leg.id, Leap { epochs: 0, ..Leap::MAJORITY });
@@ -363,8 +349,7 @@ impl Machine {
     /// Moves a leg of the site past the numbers that the majority has used for it, before it ended the leg.
     pub(super) fn pass_own_numbers(&mut self, leg: LegId, site: SiteId) {
         // The majority leaps once more for each further site that is away.
-        let leaps =
-            if self.minds_other_sites() { Leap::CLAIM.epochs / Leap::MAJORITY.epochs } else { 2 };
+        let leaps = Leap::CLAIM.epochs / Leap::MAJORITY.epochs;
         (0..leaps).for_each(|_| self.leap(leg, Leap::MAJORITY));
         if self.header().machine_version >= SAFE_DEFAULTS_SINCE {
             // Each of these may have moved the leg past that site's claims, or brought it back as this one does.
@@ -454,8 +439,7 @@ impl Machine {
     /// another node has the caller at that site's relay, the leg gets an epoch by which the relay refuses such a copy.
     pub(crate) fn fence_new_secret(&mut self, contact: ContactId, events: &mut Vec<Event>) {
         let collects = |row: Option<&CallMonitoring>| row.is_some_and(|row| row.collects);
-        if self.header().machine_version < MERGED_COURSE_SINCE
-            || !collects(self.monitorings().get(&contact))
+        if !collects(self.monitorings().get(&contact))
             || !self.monitorings().changed().any(|(id, before)| *id == contact && !collects(before))
         {
             return;
@@ -636,9 +620,6 @@ impl Machine {
     /// The other site whose merge has brought this call or one of its consultations and then broken off, and its absence. Its
     /// next try would take them for new ones, and count them again, if this account were gone.
     fn unfinished_merge_of(&self, row: &Contest) -> Option<(SiteId, Ordinal)> {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return None;
-        }
         self.standbys.iter().filter(|other| other.site != row.site).find_map(|other| {
             let has_brought = other.merged.last()?.is_new(other.site, row.contact)
                 || self.minds_counted_ends() && row.has_consultation_from(other.site);
@@ -653,8 +634,7 @@ impl Machine {
         let arrival = self.queue.contacts().get(&row.contact).map(|contact| contact.arrival);
         let may_know = |site, absence: &Absence| {
             // A merge that has broken off has brought it from there.
-            let is_its_own = lane(site).contains(&first.0)
-                && self.header().machine_version >= MERGED_COURSE_SINCE;
+            let is_its_own = lane(site).contains(&first.0);
             absence.is_standby_out
                 && (is_its_own
                     || first < absence.id

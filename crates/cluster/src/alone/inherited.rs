@@ -5,7 +5,6 @@ use tandem_routing::{
     entity::{QueueInterval, contact_bytes},
     ids::QueueId,
     name::Name,
-    versions::MERGED_FEATURES_SINCE,
 };
 
 use super::Contest;
@@ -39,10 +38,7 @@ rows! {
 
 impl Machine {
     pub(super) fn note_origin(&mut self, &Contest { contact, tenant, .. }: &Contest) {
-        if !self.is_alone()
-            && !self.contest_origins.contains(&contact)
-            && self.header().machine_version >= MERGED_FEATURES_SINCE
-        {
+        if !self.is_alone() && !self.contest_origins.contains(&contact) {
             let began = self.queue.counters().ordinal;
             self.contest_origins.insert(ContestOrigin {
                 contact,
@@ -85,9 +81,6 @@ impl Machine {
 
     /// Keeps what estimates go by, before the copy forgets its figures.
     pub(super) fn keep_hour_before(&mut self) {
-        if self.header().machine_version < MERGED_FEATURES_SINCE {
-            return;
-        }
         let start = self.queue.interval();
         for queue in self.queue.queues().iter() {
             let sums = self.queue.counted_lately(queue.id);

@@ -6,10 +6,9 @@ use tandem_routing::{
     command::{Command as QueueCommand, Event},
     entity::{Agent, Contact, LoginState, Offer},
     table::Row,
-    versions::MERGED_COURSE_SINCE,
 };
 
-use super::{Closing, Contest, Evidence, MergeCommand, Merged, Rows, Step};
+use super::{Closing, Contest, MergeCommand, Merged, Rows, Step};
 use crate::{
     batch::encoded_len,
     calls::{
@@ -94,14 +93,6 @@ impl Machine {
     }
 
     fn rows_of_call(&self, contest: &Contest) -> Rows {
-        if contest.evidence == Evidence::Foreign
-            && self.header().machine_version < MERGED_COURSE_SINCE
-        {
-            // The older rules ask these phones again only if the majority has no contest of their contact. It has one when
-            // the caller's site is away too, so the account names no contact.
-            let unnamed = Contest { contact: ContactId::default(), ..contest.clone() };
-            return self.rows().with([&unnamed]);
-        }
         let id = &contest.contact;
         let (contact, colleague) = (self.queue.contacts().get(id), self.queue.colleagues().get(id));
         let offers: Vec<&Offer> = contact
@@ -200,9 +191,6 @@ impl Machine {
 
     /// The ids under which either side has the caller of these rows, if they have declined the recording at either.
     fn declined_calls(&self, rows: &Rows) -> Result<Vec<ContactId>, Rejection> {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return Ok(Vec::new());
-        }
         let callers = rows.all::<Leg>()?.into_iter().filter(|leg| leg.role == LegRole::Caller);
         let ours = callers.filter_map(|leg| self.legs().get(&leg.id)).map(|leg| leg.contact);
         let mut calls: Vec<_> = ours.chain(rows.one::<Contest>()?.map(|row| row.contact)).collect();
@@ -230,10 +218,7 @@ impl Machine {
 
     fn take_voicemail(&mut self, standby: Owner, row: RecordedPart) {
         // The account that counts may be another site's.
-        let is_this_sites = |contest: &Contest| {
-            contest.site == self.site_of(standby)
-                || self.header().machine_version < MERGED_COURSE_SINCE
-        };
+        let is_this_sites = |contest: &Contest| contest.site == self.site_of(standby);
         let is_merged = self
             .contests
             .get(&row.contact)
@@ -276,9 +261,6 @@ impl Machine {
 
     /// The site may have kept an agent from work for a call that is over in the account that counts.
     fn end_pause_for_dropped_call(&mut self, agent: AgentId, events: &mut Vec<Event>) {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return;
-        }
         if self.internal_leg_of(agent).is_none() {
             self.queue.end_set_aside(agent, AsideFor::InternalCall, events);
         }
@@ -296,8 +278,7 @@ impl Machine {
     /// True for an agent whose phone another site has, which is still away.
     fn is_at_another_away_site(&self, agent: AgentId, standby: Owner) -> bool {
         let Some(away) = self.away_agents.get(&agent) else { return false };
-        self.minds_other_sites()
-            && away.site != self.site_of(standby)
+        away.site != self.site_of(standby)
             && self.queue.agents().get(&agent).is_some_and(|row| self.has_phone_at(away.site, row))
     }
 

@@ -29,7 +29,7 @@ mod taken_call;
 mod worked;
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{command::Event, versions::SUCCESSION_SINCE};
+use tandem_routing::command::Event;
 
 pub(crate) use self::contest::Proof;
 pub use self::{
@@ -155,8 +155,7 @@ impl Machine {
                     self.standbys.update(&site, |row| row.skip(now));
                 }
                 let standby = self.standby_of(site);
-                let awaits_standby =
-                    standby.is_some() && self.header().machine_version >= SUCCESSION_SINCE;
+                let awaits_standby = standby.is_some();
                 if standby == Some(proposer.node) || closing.is_some() && !awaits_standby {
                     self.end_absence(site);
                 }

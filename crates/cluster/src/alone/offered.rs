@@ -4,14 +4,13 @@
 use tandem_routing::{
     entity::{Contact, ContactState, QueueInterval},
     name::Name,
-    versions::{MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE},
 };
 
 use super::{Contest, Figure, Merged, Past, Sums};
 use crate::{ids::ContactId, machine::Machine};
 
 impl Contest {
-    /// `None` if the account has no such note, as under earlier machine versions.
+    /// `None` if the account has no such note, as one that was lifted.
     fn offered_in(&self) -> Option<&Option<Name>> {
         self.withheld.iter().find_map(|(_, fact)| {
             if let Past::OfferedIn(queue) = fact { Some(queue) } else { None }
@@ -55,7 +54,7 @@ impl Machine {
     pub(super) fn opening_notes(&self, contact: ContactId, tries: u32) -> Vec<(u32, Past)> {
         let continued = self.continued_consultations(contact);
         let mut notes: Vec<_> = continued.map(|noted| (tries, Past::Consultation(noted))).collect();
-        if self.is_live(contact) && self.header().machine_version >= MERGED_FEATURES_SINCE {
+        if self.is_live(contact) {
             notes.push((tries, Past::OfferedIn(self.offered_in(contact))));
         }
         notes
@@ -64,8 +63,7 @@ impl Machine {
     /// True for a contact that has ended here, while the site had its caller only in a flow. Its record is in the history, and
     /// the site's account brings none in its place.
     pub(super) fn has_queued_only_here(&self, theirs: &Contest) -> bool {
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && !theirs.has_queued()
+        !theirs.has_queued()
             && !self.queue.contacts().contains(&theirs.contact)
             && self.contests.get(&theirs.contact).is_some_and(Contest::has_queued)
     }
@@ -81,8 +79,7 @@ impl Machine {
 
     /// True for a voicemail or a callback that waits here, while the site had its caller only in a flow.
     pub(super) fn has_left_work_only_here(&self, theirs: &Contest) -> bool {
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && !theirs.has_queued()
+        !theirs.has_queued()
             && self.queue.contacts().get(&theirs.contact).is_some_and(|row| !row.is_placed())
             && self.line_of(theirs.contact).is_none()
     }
@@ -90,15 +87,14 @@ impl Machine {
     /// True when a site has found a caller gone, while the call is contested with another site. Somebody else may be on the
     /// line there, as rescuers are after the caller has hung up. If not, that contest comes to the same end.
     pub(super) fn may_go_on_elsewhere(&self, theirs: &Contest) -> bool {
-        self.header().machine_version >= tandem_routing::versions::MOVED_CALLS_SINCE
-            && theirs.evidence == super::Evidence::Gone
+        theirs.evidence == super::Evidence::Gone
             && self.line_of(theirs.contact).is_some()
             && self.contests.get(&theirs.contact).is_some_and(|ours| ours.site != theirs.site)
     }
 
     /// What its queue counts for a site's contact, if the cluster has no place for it.
     pub(super) fn end_without_place(&self, contact: &Contact) -> Option<Figure> {
-        if self.header().machine_version < MERGED_COURSE_SINCE || contact.is_placed() {
+        if contact.is_placed() {
             return None;
         }
         let sums = match contact.state {
@@ -130,9 +126,7 @@ impl Machine {
             (Some(queue), None) => (queue, QueueInterval { offered: 1, ..<_>::default() }),
             (None, Some(queue)) => {
                 // Both sides may have put the caller into this queue, each by itself.
-                if self.header().machine_version >= MERGED_COURSE_SINCE
-                    && account.take_offer_back(&queue)
-                {
+                if account.take_offer_back(&queue) {
                     return true;
                 }
                 (queue, QueueInterval { ended_waiting: 1, ..<_>::default() })

@@ -1,8 +1,6 @@
 //! An outside call that the majority ends without hearing its caller may go on at the lone site. So it counts against the
 //! tenant's limit until the merge.
 
-use tandem_routing::versions::MERGED_COURSE_SINCE;
-
 use super::{Evidence, Past};
 use crate::{
     ids::{ContactId, LegId, TenantId},
@@ -12,7 +10,6 @@ use crate::{
 impl Machine {
     pub(crate) fn note_ended_outside_call(&mut self, contact: ContactId, leg: LegId) {
         if !self.is_alone()
-            && self.header().machine_version >= MERGED_COURSE_SINCE
             && self.contests.get(&contact).is_some_and(|row| row.legs.contains(&leg))
         {
             self.withhold(Some(contact), Past::OutsideCall);

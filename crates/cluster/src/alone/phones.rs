@@ -10,7 +10,6 @@ use tandem_routing::{
     command::Event,
     entity::{Agent, DeviceState, NotReadyReason, WorkState},
     table::Row,
-    versions::EARLIER_BINDINGS_SINCE,
 };
 
 use crate::{
@@ -49,7 +48,7 @@ impl Machine {
 
     pub(super) fn keep_as_earlier(&mut self, binding: Binding, latest: Owner) {
         let site = self.site_of(binding.target.edge);
-        if site != self.site_of(latest) && self.header().machine_version >= EARLIER_BINDINGS_SINCE {
+        if site != self.site_of(latest) {
             self.earlier_bindings.insert(EarlierBinding { site, binding });
         }
     }
@@ -109,10 +108,7 @@ impl Machine {
         let own = self.queue.sites().get(&agent.site);
         let may_own_serve =
             agent.site == site || own.is_some_and(|own| self.queue.serves_when_cut_off(own));
-        if may_own_serve
-            && self.header().machine_version >= EARLIER_BINDINGS_SINCE
-            && self.edge_at(agent.site, agent.id).is_some()
-        {
+        if may_own_serve && self.edge_at(agent.site, agent.id).is_some() {
             return agent.site == site;
         }
         self.has_registered_last_at(site, agent.id)
@@ -191,8 +187,7 @@ impl Machine {
 
     /// True when the majority has rung an agent in vain, and the site has not.
     pub(super) fn was_reached_only_there(&self, theirs: &Agent) -> bool {
-        self.header().machine_version >= EARLIER_BINDINGS_SINCE
-            && !has_missed_an_offer(theirs)
+        !has_missed_an_offer(theirs)
             && self.queue.agents().get(&theirs.id).is_some_and(has_missed_an_offer)
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! That node acts only for its copy, and its merge may be minutes away. So it hands them on as soon as another node is back.
 
-use tandem_routing::{command::Event, versions::MERGED_COURSE_SINCE};
+use tandem_routing::command::Event;
 
 use super::Step;
 use crate::{
@@ -37,9 +37,6 @@ impl Machine {
     }
 
     fn taker_from(&self, standby: Owner) -> Option<Owner> {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return None;
-        }
         self.pick_node_that(self.site_of(standby), |node| {
             node.id != standby.node && !self.is_apart(node)
         })

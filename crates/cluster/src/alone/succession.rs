@@ -4,14 +4,11 @@
 //! comes with a journal, it takes its place again, and merges as any standby does.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{
-    time::{ClusterTime, Millis},
-    versions::{SUCCESSION_SINCE, UNNOTICED_STINT_SINCE},
-};
+use tandem_routing::time::{ClusterTime, Millis};
 
-use super::{Absence, MergeCommand};
+use super::Absence;
 use crate::{
-    command::{Command, RegisterNode, Rejection},
+    command::Rejection,
     ids::{NodeId, SiteId, TenantId},
     limits::SUCCESSION_AFTER_MS,
     machine::Machine,
@@ -45,8 +42,7 @@ impl Machine {
             NodeState::Admitted => true,
             NodeState::Up | NodeState::Removed { .. } => false,
         };
-        self.header().machine_version >= SUCCESSION_SINCE
-            && row.node.and_then(|standby| self.nodes().get(&standby)).is_some_and(is_gone)
+        row.node.and_then(|standby| self.nodes().get(&standby)).is_some_and(is_gone)
             && row.has_ordinals_to_spare()
             && !successor.is_draining()
             && !self.is_apart(successor)
@@ -73,16 +69,6 @@ impl Machine {
             row.node = Some(by);
             row.skip(now);
         });
-    }
-
-    /// The command with which a node registers while it serves alone.
-    #[must_use]
-    pub fn registration_alone(&self, register: RegisterNode) -> Command {
-        if self.header().machine_version >= UNNOTICED_STINT_SINCE {
-            MergeCommand::Register(Box::new(register)).into()
-        } else {
-            Command::RegisterNode(register)
-        }
     }
 
     /// A node says that it serves alone. It gets no work from now on, even if the cluster had not missed it.
@@ -121,9 +107,6 @@ impl Machine {
         site: SiteId,
         node: NodeId,
     ) -> Result<(), Rejection> {
-        if self.header().machine_version < UNNOTICED_STINT_SINCE {
-            return Ok(());
-        }
         self.note_stint(site, node);
         if self.standby_of(site).is_some_and(|standby| standby != node) {
             return Err(Rejection::SiteMustNotBeAlone);

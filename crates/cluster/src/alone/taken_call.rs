@@ -5,10 +5,7 @@ use tandem_routing::{
     command::Event,
     entity::{Agent, Colleague, Contact, EndReason, Guest, QueueInterval, WorkState},
     name::Name,
-    versions::{
-        MERGED_CALLERS_SINCE, MERGED_COURSE_SINCE, MERGED_FEATURES_SINCE, REVIVED_LEGS_SINCE,
-        SAFE_DEFAULTS_SINCE,
-    },
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use super::{
@@ -142,7 +139,7 @@ impl Machine {
             |event| !matches!(event, Event::ContactRequeued { contact, .. } if *contact == id),
         );
         self.forget_call(id, events);
-        if caller.is_none() && self.header().machine_version >= MERGED_FEATURES_SINCE {
+        if caller.is_none() {
             self.end_later_contacts(&theirs, events);
         }
         let standing = legs.iter().filter(|leg| leg.stands()).map(|leg| leg.id).collect();
@@ -151,8 +148,7 @@ impl Machine {
         self.withhold_figures();
         (account.site, account.absence) =
             (site, self.absence_of(site).map(|absence| absence.id).unwrap_or_default());
-        if self.minds_other_sites()
-            && theirs.is_unheard()
+        if theirs.is_unheard()
             && ours.as_ref().is_some_and(Contest::is_unheard)
             && (self.sites_apart() > 1 || !self.former_standbys.is_empty())
         {
@@ -174,7 +170,7 @@ impl Machine {
         }
         if rival != id && self.queue.contacts().contains(&rival) {
             self.end_contact(rival, EndReason::LegLost, events);
-        } else if rival != id && self.header().machine_version >= MERGED_COURSE_SINCE {
+        } else if rival != id {
             // A flow had them under that id. Its next step would take their leg away again.
             self.close_conversation(rival, events);
             self.end_legs(rival, EndCause::PeerLost);
@@ -215,9 +211,7 @@ impl Machine {
     /// An agent who is the caller of this contact may be ready here, and would be offered their own call.
     fn pause_merged_caller(&mut self, id: ContactId, events: &mut Vec<Event>) {
         let standing = self.callers_leg(id).filter(|leg| leg.stands());
-        if let Some(agent) = standing.and_then(|leg| self.agent_on(leg))
-            && self.header().machine_version >= MERGED_CALLERS_SINCE
-        {
+        if let Some(agent) = standing.and_then(|leg| self.agent_on(leg)) {
             self.queue.pause_as_caller(agent, events);
         }
     }
@@ -251,9 +245,7 @@ impl Machine {
         let line = self.line_of(id);
         let is_live = self.is_live(id);
         // The merge of another site may just have brought the caller, and their peer is still being asked.
-        let is_elsewhere = |leg: &Leg| {
-            self.minds_other_sites() && self.site_of_audio(leg).is_some_and(|it| it != site)
-        };
+        let is_elsewhere = |leg: &Leg| self.site_of_audio(leg).is_some_and(|it| it != site);
         let is_ours = line.is_none_or(|leg| {
             leg.control == Control::Held && self.is_current_epoch(leg.owner) || is_elsewhere(leg)
         });
@@ -332,8 +324,7 @@ impl Machine {
                 .get(&leg)
                 .filter(|row| row.role != LegRole::Caller)
                 .and_then(|row| self.site_of_audio(row));
-            let was_out_of_reach = audio.is_some_and(|site| site != theirs.site)
-                && self.header().machine_version >= MERGED_FEATURES_SINCE;
+            let was_out_of_reach = audio.is_some_and(|site| site != theirs.site);
             if was_contested(&leg) || theirs.legs.contains(&leg) && !was_out_of_reach {
                 self.drop_leg(leg);
                 continue;
@@ -368,15 +359,11 @@ impl Machine {
             }
             leg.epoch = known.map_or(leg.epoch, |known| known.epoch.max(leg.epoch));
             leg.owner = standby;
-            let (id, is_claimed) = (leg.id, theirs.step == Step::Claimed && leg.stands());
+            let id = leg.id;
             self.drop_leg(id);
             self.insert_leg(leg);
-            // The account of the caller's earlier contact has just removed the leg, with numbers that may be beyond any claim.
-            let was_passed_on =
-                theirs.earlier.is_some() && self.header().machine_version >= MERGED_COURSE_SINCE;
-            // The majority may have leapt past the claim too, when it settled an earlier contest.
-            let trusts_claim = is_claimed && self.header().machine_version < REVIVED_LEGS_SINCE;
-            if was_ended && (!trusts_claim || was_passed_on) {
+            // The majority may have leapt past a claim too, when it settled an earlier contest.
+            if was_ended {
                 self.pass_own_numbers(id, self.site_of(standby));
             }
         }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use tandem_routing::{command::Event, entity::DeviceState, versions::REACH_SINCE};
+use tandem_routing::{command::Event, entity::DeviceState};
 
 use crate::{
     calls::{binding::Binding, leg::Transport},
@@ -44,9 +44,7 @@ impl Machine {
         if let Some(agent) = self.agent_at(put.phone).map(|row| row.id) {
             self.queue.set_device(agent, DeviceState::Registered, events);
             // Some phones do not answer the checks.
-            if self.header().machine_version >= REACH_SINCE {
-                self.queue.phone_is_back(agent, events);
-            }
+            self.queue.phone_is_back(agent, events);
         }
         Ok(Reply::Done)
     }
@@ -136,9 +134,7 @@ impl Machine {
         if row.device == DeviceState::Recovering && !self.bindings_of(agent).is_empty() {
             self.queue.set_device(agent, DeviceState::Registered, events);
         }
-        if self.header().machine_version >= REACH_SINCE {
-            self.queue.phone_is_back(agent, events);
-        }
+        self.queue.phone_is_back(agent, events);
         Ok(Reply::Done)
     }
 }

@@ -48,12 +48,13 @@ impl Machine {
                 Event::CallerReturned(contact) => self.stop_calling(contact),
                 Event::ContactConnected { contact, offer, .. } => {
                     self.outgoing_answered(contact);
-                    self.end_former_agents_pause(contact);
+                    // The new agent may not know of a pause.
+                    self.end_pause(contact);
                     self.colleague_found(contact, offer, events);
                 }
                 // The same command may have lost the new agent too. The caller then waits, and may read on.
                 Event::ContactTransferred { contact, .. } if self.is_connected(contact) => {
-                    self.end_former_agents_pause(contact);
+                    self.end_pause(contact);
                 }
                 Event::ColleagueReleased { contact, offer } => {
                     self.colleague_released(contact, offer, events)
@@ -91,12 +92,8 @@ impl Machine {
         if !self.may_call_back(contact, agent) {
             return self.queue.unreached(contact, Unreached::NotCalled, events);
         }
-        let (Some(row), Some(call)) = (
-            self.expected(self.queue.agents().get(&agent), "an offer has its agent"),
-            self.expected(self.queue.contacts().get(&contact), "an offer has its contact"),
-        ) else {
-            return;
-        };
+        let row = self.queue.agents().get(&agent).expect("an offer has its agent");
+        let call = self.queue.contacts().get(&contact).expect("an offer has its contact");
         if call.channel != Channel::Voice {
             // A written contact rings no phone; the agent answers through the API.
             return;

@@ -1,6 +1,6 @@
 //! A third party becomes a guest, and a guest the third party. `calls/conference` explains the two.
 
-use tandem_routing::{command::Event, versions::CONFERENCES_SINCE};
+use tandem_routing::command::Event;
 
 use crate::{
     calls::{
@@ -19,9 +19,6 @@ const GUESTS_MAX: usize = PARTIES_MAX - 3;
 impl Machine {
     /// The third party of a call in which all parties hear each other, so that its agent may call one more.
     pub(crate) fn joined_third(&self, id: ContactId) -> Option<ThirdParty> {
-        if self.header().machine_version < CONFERENCES_SINCE {
-            return None;
-        }
         self.third_of(id).filter(|third| third.purpose == Purpose::ThreeWay)
     }
 

@@ -9,8 +9,6 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     settings::{CallCause, OutsideCallRequest},
     time::Millis,
-    versions::NUMBER_PLANS_SINCE,
-    versions::{OUTGOING_SINCE, PICKUP_SINCE, PLAIN_REFER_SINCE, RECORDING_SINCE},
 };
 
 use super::pickup::PICKUP_CODE;
@@ -138,7 +136,7 @@ impl Machine {
     /// The agent who has called a colleague becomes the agent of that call.
     fn let_caller_lead(&mut self, agent: AgentId, events: &mut Vec<Event>) -> Result<(), Refusal> {
         let id = self.change_sides(agent, events)?;
-        self.end_former_agents_pause(id);
+        self.end_pause(id);
         Ok(())
     }
 
@@ -152,7 +150,6 @@ impl Machine {
         self.check_new_leg(second.leg, &second.dialog)?;
         if let Target::Dialled { text, .. } = &second.target
             && let Some(number) = text.expose().strip_prefix(SUPERVISE_CODE)
-            && self.header().machine_version >= RECORDING_SINCE
         {
             let admitted = self.admit_supervisor(proposer, second, number, events);
             return admitted
@@ -161,7 +158,6 @@ impl Machine {
         }
         if let Target::Dialled { text, .. } = &second.target
             && let Some(number) = text.expose().strip_prefix(PICKUP_CODE)
-            && self.header().machine_version >= PICKUP_SINCE
         {
             return self.pick_up_by_phone(proposer, second, number, events);
         }
@@ -172,7 +168,7 @@ impl Machine {
             .is_none_or(|row| matches!(row.work, WorkState::Busy(_)));
         if !has_call && self.internal_leg_of(second.agent).is_some() {
             self.let_caller_lead(second.agent, events).map_err(Rejection::Conversation)?;
-        } else if !has_call && self.header().machine_version >= OUTGOING_SINCE {
+        } else if !has_call {
             let admitted = self.admit_own_call(proposer, second, events);
             return admitted
                 .map(|contact| Reply::CallAdmitted { contact })
@@ -322,7 +318,7 @@ impl Machine {
 
     /// True when the agent's second call goes to this target. While it rings, some phones transfer to it without Replaces.
     fn is_called(&self, call: &Call, third: ThirdParty, target: &Target) -> bool {
-        if third.second_call.is_none() || self.header().machine_version < PLAIN_REFER_SINCE {
+        if third.second_call.is_none() {
             return false;
         }
         let leg = third.party.leg().and_then(|leg| self.legs().get(&leg));
@@ -399,9 +395,8 @@ impl Machine {
             Target::Emergency(rescuers) => return Ok(Callee::Emergency(rescuers.clone())),
             Target::Dialled { text, number } => (text.expose(), number),
         };
-        let may_be_short = self.header().machine_version >= NUMBER_PLANS_SINCE
-            && !number.is_withheld()
-            && number.expose().bytes().all(|digit| digit.is_ascii_digit());
+        let may_be_short =
+            !number.is_withheld() && number.expose().bytes().all(|digit| digit.is_ascii_digit());
         let name: Option<Name> = text.parse().ok();
         let own_number =
             |name: &Name| {

@@ -113,12 +113,8 @@ impl Machine {
     /// The deserted caller did not respond in time. The agent is freed, and the caller waits unconfirmed
     /// until they respond.
     pub(crate) fn deserted_for_long(&mut self, caller: LegId, events: &mut Vec<Event>) {
-        let Some((contact, control)) = self
-            .expected(self.legs().get(&caller), "a leg that is due exists")
-            .map(|leg| (leg.contact, leg.control))
-        else {
-            return;
-        };
+        let leg = self.legs().get(&caller).expect("a leg that is due exists");
+        let (contact, control) = (leg.contact, leg.control);
         if let Control::Deserted { since } = control {
             self.update_leg(caller, |leg| leg.control = Control::Recovering { since });
             self.queue.requeue(contact, CallerLeg::Silent, AgentPhone::Answers, events);

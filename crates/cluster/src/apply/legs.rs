@@ -7,7 +7,6 @@ use tandem_routing::{
     command::{Command as QueueCommand, DeclineCause, Enqueue, Event},
     entity::{ContactState, Unreached},
     time::Millis,
-    versions::{MERGED_COURSE_SINCE, UNBRIDGED_SINCE},
 };
 
 use crate::{
@@ -179,7 +178,8 @@ impl Machine {
             Ok(reply) => {
                 self.update_leg(id, |leg| leg.phase = LegPhase::Active);
                 self.begin_briefing(contact);
-                self.follow_early_hold(contact);
+                // The agent's phone may hold the call already.
+                self.follow_hold(contact);
                 Ok(Reply::Queue(reply))
             }
             Err(_) => {
@@ -260,12 +260,8 @@ impl Machine {
         events: &mut Vec<Event>,
     ) -> Outcome {
         self.take_report(proposer, fact)?;
-        let Some((role, contact, before)) = self
-            .expected(self.legs().get(&fact.leg), "an owned leg exists")
-            .map(|leg| (leg.role, leg.contact, leg.control))
-        else {
-            return Ok(Reply::Done);
-        };
+        let &Leg { role, contact, control: before, .. } =
+            self.legs().get(&fact.leg).expect("an owned leg exists");
         if role == LegRole::Caller && self.caller_is_heard(contact, events) == Proof::IsClaimed {
             return Ok(Reply::Done);
         }
@@ -281,9 +277,7 @@ impl Machine {
             (LegRole::Caller, Control::Deserted { .. }) => {
                 self.requeue(contact, AgentPhone::Answers, events);
                 // A merge may have taken their agent meanwhile, and left them in line unconfirmed.
-                if self.header().machine_version >= MERGED_COURSE_SINCE {
-                    self.queue.confirm(contact, events);
-                }
+                self.queue.confirm(contact, events);
             }
             (LegRole::Caller, _) => self.queue.confirm(contact, events),
         }
@@ -323,8 +317,7 @@ impl Machine {
     /// False for a report that is out of date, and for a caller whose silence means that another side has them.
     fn may_be_unbridged(&self, caller: &Leg) -> bool {
         let contact = self.queue.contacts().get(&caller.contact);
-        self.header().machine_version >= UNBRIDGED_SINCE
-            && (&caller.phase, caller.control) == (&LegPhase::Active, Control::Held)
+        (&caller.phase, caller.control) == (&LegPhase::Active, Control::Held)
             && self.contested(caller).is_none()
             && contact.is_some_and(|row| matches!(row.state, ContactState::Connected { .. }))
     }
@@ -380,11 +373,7 @@ impl Machine {
             return Err(Rejection::TrunkMustHaveRoom(full.name.clone()));
         }
         let reply = self.admit_call(proposer, &admit.call, &BTreeMap::new(), age, events)?;
-        let Some(leg) =
-            self.expected(self.legs().get(&admit.call.leg), "an admitted call has its leg")
-        else {
-            return Ok(reply);
-        };
+        let leg = self.legs().get(&admit.call.leg).expect("an admitted call has its leg");
         let tenant = leg.tenant;
         if !admit.passed.is_empty() {
             self.put_passed(Passed::of_invite(leg, admit.passed.clone()));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState},
-    versions::{RECORDING_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use crate::{
@@ -21,9 +21,6 @@ use crate::{
 
 impl Machine {
     pub(crate) fn follow_monitoring(&mut self, events: &mut Vec<Event>) {
-        if self.header().machine_version < RECORDING_SINCE {
-            return;
-        }
         if self.queue.has_changed_privacy()
             || self.has_just_got_safe_defaults()
             || self.has_regrouped_an_agent()

@@ -2,7 +2,7 @@
 
 use tandem_routing::{
     command::{Command as QueueCommand, Event},
-    versions::{IDENTITIES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use crate::{
@@ -64,12 +64,7 @@ impl Machine {
         if known.as_ref() != Some(&admit.region) {
             self.count_configured(&site, &[]);
         }
-        let site = self
-            .expected(
-                self.queue.site_named(&admit.site).map(|site| site.id),
-                "the site was just put",
-            )
-            .unwrap_or_default();
+        let site = self.queue.site_named(&admit.site).expect("the site was just put").id;
         self.put_node(Node {
             id: admit.node,
             name: admit.name.clone(),
@@ -217,12 +212,9 @@ impl Machine {
                 let in_force = header.machine_version;
                 return Err(Rejection::RowsMustBeConverted { to, in_force });
             }
-            self.queue.inherit_settings(header.machine_version, to);
-            self.keep_mail_domains(header.machine_version, to);
-            if header.machine_version < IDENTITIES_SINCE && to >= IDENTITIES_SINCE {
-                self.end_grants_without_agent();
-            }
+
             if header.machine_version < SAFE_DEFAULTS_SINCE && to >= SAFE_DEFAULTS_SINCE {
+                self.keep_mail_domains();
                 self.end_inherited_privacy();
                 self.keep_grants_in_only_tenant();
                 self.keep_phones_registering();

@@ -71,12 +71,8 @@ impl Machine {
         events: &mut Vec<Event>,
     ) {
         let Some(&contact) = self.index.consultations.get(&waited) else { return };
-        let (Some(third), Some(&leg)) = (
-            self.expected(self.third_of(contact), "a consultation has its third party"),
-            self.index.leg_by_offer.get(&offer),
-        ) else {
-            return;
-        };
+        let third = self.third_of(contact).expect("a consultation has its third party");
+        let Some(&leg) = self.index.leg_by_offer.get(&offer) else { return };
         self.update_leg(leg, |row| row.contact = contact);
         self.set_stage(contact, Stage::Third(ThirdParty { party: Party::Answered(leg), ..third }));
         self.queue.take_colleague(waited, contact, events);

@@ -4,7 +4,6 @@ use tandem_routing::{
     command::Event,
     entity::{EndReason, QueueInterval},
     time::Millis,
-    versions::HISTORY_SINCE,
 };
 
 use crate::{
@@ -20,9 +19,6 @@ use crate::{
 impl Machine {
     /// Notes who has left an agent, and completes the records of those who have ended.
     pub(crate) fn keep_records(&mut self, events: &[Event]) {
-        if self.header().machine_version < HISTORY_SINCE {
-            return;
-        }
         for event in events {
             match *event {
                 Event::ContactTransferred { contact, agent, queue, talk } => {

@@ -7,11 +7,10 @@ use tandem_routing::{
     command::Event,
     entity::{DeviceState, Unreached},
     name::Name,
-    versions::UNANSWERED_HOME_SINCE,
 };
 
 use crate::{
-    calls::leg::{Control, EndCause, EndingFrom, Leg, LegPhase, LegRole, Owner},
+    calls::leg::{Control, EndCause, Leg, LegPhase, LegRole, Owner},
     command::{LegFact, Outcome, Rejection, Reply},
     ids::{NodeId, PhoneId, SiteId},
     limits::{CSEQ_BLOCK, SDP_VERSION_BLOCK},
@@ -91,13 +90,7 @@ impl Machine {
     /// Whether the leg's phase lets its owner hand it to the node that its peer knows.
     #[must_use]
     pub fn may_go_home(&self, leg: &Leg) -> bool {
-        match leg.phase {
-            LegPhase::Active | LegPhase::Ending { from: EndingFrom::Active, .. } => true,
-            LegPhase::Ending { from: EndingFrom::Inviting, .. } => {
-                self.header().machine_version >= UNANSWERED_HOME_SINCE
-            }
-            LegPhase::Inviting => false,
-        }
+        leg.phase != LegPhase::Inviting
     }
 
     pub(crate) fn site_of(&self, owner: Owner) -> SiteId {

@@ -1,8 +1,6 @@
 //! Finds, changes and removes conversations, and tells the queue who is on hold.
 
-use tandem_routing::{
-    Hold, command::Event, entity::EndReason, table::Table, versions::CONVERSATIONS_SINCE,
-};
+use tandem_routing::{Hold, command::Event, entity::EndReason, table::Table};
 
 use super::conversation::{Conversation, LastRequests, Party, Stage, ThirdParty};
 use crate::{
@@ -72,13 +70,6 @@ impl Machine {
     pub(crate) fn follow_hold(&mut self, contact: ContactId) {
         let hold = if self.is_on_hold(contact) { Hold::Begins } else { Hold::Ends };
         self.queue.set_hold(contact, hold);
-    }
-
-    /// The agent's phone may have held the call before the log connected it. Older versions missed that hold.
-    pub(crate) fn follow_early_hold(&mut self, contact: ContactId) {
-        if self.header().machine_version >= CONVERSATIONS_SINCE {
-            self.follow_hold(contact);
-        }
     }
 
     /// Connects a caller who has no agent with the outside party on this leg.

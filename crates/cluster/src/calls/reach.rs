@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 
-use tandem_routing::{time::Millis, versions::REACH_SINCE};
+use tandem_routing::time::Millis;
 
 use super::{
     binding::PhoneTarget,
@@ -44,7 +44,7 @@ impl Machine {
     /// The home of a leg that was taken over, or is ending.
     pub(crate) fn home_of(&self, leg: &Leg) -> Option<Home> {
         let is_where_it_began = leg.epoch.0 == 1 && !matches!(leg.phase, LegPhase::Ending { .. });
-        if is_where_it_began || self.header().machine_version < REACH_SINCE {
+        if is_where_it_began {
             return None;
         }
         // A browser admits any node.
@@ -99,7 +99,7 @@ impl Machine {
         if self.is_current_epoch(phone.edge) {
             return Some(phone.edge);
         }
-        if phone.transport != Transport::Udp || self.header().machine_version < REACH_SINCE {
+        if phone.transport != Transport::Udp {
             return None;
         }
         let node = self.nodes().get(&phone.edge.node).filter(|node| node.is_up())?;
@@ -109,9 +109,6 @@ impl Machine {
     /// The failed phones that this node would ring, and therefore checks; each agent's newest first.
     #[must_use]
     pub fn phones_to_check(&self, node: NodeId) -> Vec<(AgentId, PhoneTarget)> {
-        if self.header().machine_version < REACH_SINCE {
-            return Vec::new();
-        }
         let checked = self.queue.agents_waiting_for_phone().filter_map(|agent| {
             let phone = self.phone_of(agent.id)?;
             let by = self.edge_of(&phone).or_else(|| self.pick_node(agent.site))?;

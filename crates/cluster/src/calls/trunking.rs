@@ -6,7 +6,6 @@ use tandem_routing::{
     settings::CallCause,
     table::Table,
     trunk::Trunk,
-    versions::OTHERS_TRY_SINCE,
 };
 
 use super::{
@@ -66,11 +65,11 @@ impl Machine {
     #[must_use]
     pub fn registrar_of(&self, trunk: &Trunk) -> Option<NodeId> {
         trunk.register_s?;
-        let others_try = self.header().machine_version >= OTHERS_TRY_SINCE;
+
         let rank = |node: &&Node| {
             let (health, registration) = self.found_by(node.id, trunk);
             let is_registered = registration == Registration::Registered;
-            let has_failed = others_try && registration.may_work_elsewhere();
+            let has_failed = registration.may_work_elsewhere();
             (health == Health::Unreachable, node.is_draining(), !is_registered, has_failed, node.id)
         };
         self.nodes()

@@ -313,7 +313,8 @@ impl Machine {
         let Some(mut row) = self.attempt_that_rings(&leg).cloned() else { return false };
         if row.stage == Stage::Connecting {
             self.queue.reached(row.contact, events);
-            self.follow_early_hold(row.contact);
+            // The agent's phone may hold the call already.
+            self.follow_hold(row.contact);
         } else if self.call_for_agent_on_the_line(&mut row, leg.owner) {
             self.queue.ring_for(
                 row.contact,

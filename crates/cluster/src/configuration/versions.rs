@@ -2,10 +2,7 @@
 
 use std::cmp::Reverse;
 
-use tandem_routing::{
-    table::Table,
-    versions::{ACCESS_SINCE, INTEGRATIONS_SINCE, SAFE_DEFAULTS_SINCE},
-};
+use tandem_routing::{table::Table, versions::SAFE_DEFAULTS_SINCE};
 
 use super::{ConfigurationVersion, Document, Made};
 use crate::{
@@ -82,10 +79,9 @@ impl Machine {
         self.configuration.insert(ConfigurationVersion { first, last, tenant, at, made, document });
         while self.configuration.len() > CONFIGURATION_VERSIONS_KEPT {
             // One tenant's changes must not wipe out the history of the others.
-            let is_by_tenant = self.header().machine_version >= ACCESS_SINCE;
-            let share = |tenant| {
-                self.configuration.iter().filter(|row| is_by_tenant && row.tenant == tenant).count()
-            };
+
+            let share =
+                |tenant| self.configuration.iter().filter(|row| row.tenant == tenant).count();
             let going = self.configuration.iter().min_by_key(|row| Reverse(share(row.tenant)));
             let Some(first) = going.map(|row| row.first) else { break };
             self.configuration.remove(&first);
@@ -131,7 +127,7 @@ impl Machine {
     #[must_use]
     pub fn is_unchanged_since(&self, tenant: TenantId, version: u64) -> bool {
         let current = self.configuration_version();
-        if version >= current || self.header().machine_version < INTEGRATIONS_SINCE {
+        if version >= current {
             return version == current;
         }
         // A tenant's last row is dropped only when it is the oldest of all. So an older row proves that none is missing.

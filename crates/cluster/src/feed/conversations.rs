@@ -11,7 +11,6 @@ use tandem_routing::{
     name::Name,
     table::{Row, Table},
     time::ClusterTime,
-    versions::{CONFERENCES_SINCE, CONVERSATIONS_SINCE},
 };
 
 use super::{
@@ -59,7 +58,6 @@ struct Talk<'a> {
 pub(super) struct Change<'a> {
     before: Option<Talk<'a>>,
     after: Option<Talk<'a>>,
-    machine_version: u16,
 }
 
 impl<'a> Talk<'a> {
@@ -89,10 +87,6 @@ impl Change<'_> {
     /// True when these are one consultation, before and after the command.
     fn goes_on(&self, was: ThirdParty, is: ThirdParty) -> bool {
         let (Some(before), Some(after)) = (self.before, self.after) else { return false };
-        // Earlier versions knew one consultation at a time.
-        if self.machine_version < CONFERENCES_SINCE {
-            return true;
-        }
         let is_same = match (was.party, is.party) {
             (Party::Queued(_), Party::Answered(leg)) => !before.guests.contains(&leg),
             (Party::Queued(_), _) => was.party == is.party,
@@ -111,9 +105,6 @@ impl<'a> Noting<'a> {
     pub(super) fn conversation_changes(&self) -> Vec<Change<'a>> {
         let (contacts, conversations) =
             (self.machine.queue.contacts(), self.machine.conversations());
-        if self.machine.header().machine_version < CONVERSATIONS_SINCE {
-            return Vec::new();
-        }
         // A phone's own hold makes no row of a conversation.
         let held = contacts.changed().filter(|(id, before)| {
             before.iter().copied().chain(contacts.get(id)).any(|row| row.on_hold.is_some())
@@ -123,7 +114,6 @@ impl<'a> Noting<'a> {
         ids.extend(conversations.changed().map(|(id, _)| *id));
         ids.extend(conferences.changed().map(|(id, _)| *id));
         let change = |id: &ContactId| Change {
-            machine_version: self.machine.header().machine_version,
             before: Talk::of(
                 found(contacts, id),
                 found(conversations, id).and_then(|row| row.third()),

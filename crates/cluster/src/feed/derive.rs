@@ -9,7 +9,6 @@ use tandem_routing::{
     rules::Trigger,
     table::{Row, RowChange, Table},
     time::{ClusterTime, Millis},
-    versions::CAUSES_SINCE,
 };
 
 use super::{Draft, OverflowCause, Recipient, Record, Standing, Thing, What};
@@ -276,19 +275,11 @@ impl<'a> Noting<'a> {
     /// True when the command connects it with an agent, or has that agent call it back.
     fn is_answered(&self, id: ContactId) -> bool {
         let accepts = |event: &Event| matches!(event, Event::OfferEnded { contact, how: OfferEnd::Accepted, .. } if *contact == id);
-        self.knows_causes() && self.events.iter().any(accepts)
-    }
-
-    /// Records of older entries stay as they were told.
-    fn knows_causes(&self) -> bool {
-        self.machine.header().machine_version >= CAUSES_SINCE
+        self.events.iter().any(accepts)
     }
 
     /// By which rule a queue did not take a contact that came.
     fn why_on_arrival(&self, queue: QueueId) -> OverflowCause {
-        if !self.knows_causes() {
-            return OverflowCause::Arrival;
-        }
         let Some(row) = self.queue_row(queue) else {
             return OverflowCause::Arrival;
         };
@@ -450,9 +441,7 @@ impl<'a> Noting<'a> {
     fn ended(&self, row: &Contact, reason: EndReason) -> (TenantId, What) {
         if let Some(callback) = &row.callback {
             // The contact ends with its last try, before its row has counted that.
-            let has_last_try = reason == EndReason::NotReached
-                && self.machine.header().machine_version
-                    >= tandem_routing::versions::INTEGRATIONS_SINCE;
+            let has_last_try = reason == EndReason::NotReached;
             let tries = callback.tries.saturating_add(has_last_try.into());
             let (contact, queue) = (row.id, self.queue(row.queue));
             let waited = row.waited(self.now());

@@ -5,7 +5,7 @@
 //! founded on one backup know nothing of each other, so only the time can keep their numbers apart.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{time::UtcMillis, versions::FEED_SINCE};
+use tandem_routing::time::UtcMillis;
 
 use crate::{ids::TenantId, machine::Machine, rows::rows};
 
@@ -71,7 +71,7 @@ impl Machine {
     pub fn learn_event_numbers(&mut self, later: &Self) {
         let added = |state: &Self| state.feed_head().records / NUMBERS_PASSED * NUMBERS_PASSED;
         let (head, missing) = (self.feed_head(), added(later).saturating_sub(added(self)));
-        if missing > 0 && self.header().machine_version >= FEED_SINCE {
+        if missing > 0 {
             self.feed_head.insert(FeedHead { records: head.records + missing, ..head });
         }
     }
@@ -81,7 +81,7 @@ impl Machine {
     pub fn date_event_numbers(&mut self, utc: UtcMillis) {
         // Release 0.4.0 would show the stored number, which is too large for JavaScript.
         let may_go_back = !self.has_safe_access() && !self.awaits_confirmation();
-        if may_go_back || self.header().machine_version < FEED_SINCE {
+        if may_go_back {
             return;
         }
         let minute = (utc.0.saturating_sub(MINUTES_FROM.0) / 60_000).clamp(MINUTE_MIN, MINUTE_MAX);
@@ -93,9 +93,7 @@ impl Machine {
     /// Lets the numbers of a newly founded cluster begin above all that the former one has given out.
     pub(crate) fn pass_former_event_numbers(&mut self) {
         // Release 0.4.0 takes the jump for a gap, which is less harm than a receiver that skips new events.
-        if self.header().machine_version >= FEED_SINCE {
-            let head = self.feed_head();
-            self.feed_head.insert(FeedHead { records: head.records + NUMBERS_PASSED, ..head });
-        }
+        let head = self.feed_head();
+        self.feed_head.insert(FeedHead { records: head.records + NUMBERS_PASSED, ..head });
     }
 }

@@ -19,7 +19,7 @@ use tandem_routing::{
     name::Name,
     table::{Row, RowChange, Was},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::{HISTORY_SINCE, MOVED_NOTES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use self::block::{BreakSums, Grain, Place, Subject};
@@ -35,7 +35,7 @@ pub struct OpenQuarter {
     pub start: ClusterTime,
     /// What the clock said then. It stays true when all nodes are down for a while.
     pub begins: UtcMillis,
-    /// The intervals from the first time to before the second were counted under an older machine version. Each entry
+    /// The intervals from the first time to before the second were counted before a lift. Each entry
     /// writes one of them.
     pub backlog: Option<(ClusterTime, ClusterTime)>,
 }
@@ -69,7 +69,7 @@ impl Machine {
     pub fn has_figures_due(&self, now: ClusterTime) -> bool {
         match self.open_quarter() {
             Some(open) => open.backlog.is_some() || open.start != self.queue.interval_at(now),
-            None => self.header().machine_version >= HISTORY_SINCE && self.queue.utc().is_some(),
+            None => self.queue.utc().is_some(),
         }
     }
 
@@ -88,9 +88,6 @@ impl Machine {
     pub(crate) fn close_quarters(&mut self) {
         let running = self.queue.interval();
         let before = self.open_quarter();
-        if self.header().machine_version < HISTORY_SINCE {
-            return;
-        }
         if let Some(open) = before.filter(|open| open.start == running) {
             return self.date_anew(open);
         }
@@ -99,9 +96,7 @@ impl Machine {
         let Some(begins) = by_clock.or(before.map(|open| open.begins)) else { return };
         let backlog = before.map_or(Some((ClusterTime(0), running)), |open| open.backlog);
         let shifted = before.filter(|open| open.start.0.abs_diff(running.0) < INTERVAL_OFF_MS);
-        let moves_notes = self.header().machine_version >= MOVED_NOTES_SINCE;
-        if moves_notes
-            && let Some(open) = shifted
+        if let Some(open) = shifted
             && open.begins == begins
         {
             self.move_notes(open.start);
@@ -115,9 +110,7 @@ impl Machine {
             self.write_quarter(start, begins, if is_last { running } else { next });
             over = (!is_last).then_some((next, UtcMillis(begins.0 + INTERVAL_MS)));
         }
-        if !moves_notes && let Some(open) = shifted {
-            self.carry_teams_over(open.start);
-        }
+
         self.drop_old_team_intervals();
         self.put_open_quarter(OpenQuarter { start: running, begins, backlog });
     }
@@ -215,7 +208,6 @@ impl Machine {
             // A corrected clock may have returned to this interval, whose breaks have then all gone to other teams.
             if blocks.is_empty()
                 && subject == Subject::Break
-                && self.header().machine_version >= MOVED_NOTES_SINCE
                 && self.queue.has_counted_breaks(start)
             {
                 blocks.push(place.empty_block(self.group, self.now()));

@@ -12,7 +12,6 @@ use tandem_routing::{
     name::Name,
     table::Row,
     time::ClusterTime,
-    versions::{BREAK_REASONS_SINCE, RETURNED_TEAMS_SINCE},
 };
 
 use crate::{
@@ -94,10 +93,9 @@ impl Machine {
 
     /// The other beginnings that an interval may have had, and to which a corrected clock may return. They are whole seconds.
     pub(crate) fn former_starts(&self, running: ClusterTime) -> impl Iterator<Item = ClusterTime> {
-        let is_minded = self.header().machine_version >= RETURNED_TEAMS_SINCE;
         let first = running.0.saturating_sub(INTERVAL_OFF_MS).next_multiple_of(1_000);
         let seconds = (first..running.0 + INTERVAL_OFF_MS).step_by(1_000).map(ClusterTime);
-        seconds.filter(move |start| is_minded && *start != running)
+        seconds.filter(move |start| *start != running)
     }
 
     /// A merge brings figures of the running interval, and their agent may have left that team meanwhile.
@@ -152,37 +150,6 @@ impl Machine {
                 self.team_intervals.insert(rest);
             }
             self.note_for_team(Member::read(&row.member), AgentInterval { start, ..moved });
-        }
-    }
-
-    /// What older machine versions do in place of [`Self::move_notes`]: the notes stay, and the new interval leaves their
-    /// time out.
-    pub(super) fn carry_teams_over(&mut self, before: ClusterTime) {
-        if self.header().machine_version < BREAK_REASONS_SINCE {
-            return;
-        }
-        self.queue.carry_breaks_over(before);
-        let start = self.queue.interval();
-        let rows = self.team_intervals.iter_from(&(before, AgentId(0), String::new()));
-        let rows = rows.take_while(|row| row.sums.start == before);
-        let agents: BTreeMap<_, _> = rows.map(|row| (row.sums.agent, row.sums.tenant)).collect();
-        for (agent, tenant) in agents {
-            let mut sums = AgentInterval { start, agent, tenant, ..AgentInterval::default() };
-            self.noted(agent, before).for_each(|row| sums.add(&row.sums));
-            sums.subtract(&self.done_in(agent, before, start));
-            // The clock may have returned to an interval that has its own notes still.
-            if self.header().machine_version >= RETURNED_TEAMS_SINCE {
-                // The notes of what was finished there stay in force.
-                sums.add(&self.done_in(agent, start, start));
-                sums.subtract(&self.not_yet_noted(agent, start, start));
-                self.team_intervals.remove(&(start, agent, String::new()));
-            }
-            self.noted(agent, start)
-                .filter(|row| !row.member.is_empty())
-                .for_each(|row| sums.subtract(&row.sums));
-            if !sums.is_empty() {
-                self.team_intervals.insert(TeamInterval { member: String::new(), sums });
-            }
         }
     }
 

@@ -8,7 +8,6 @@ use tandem_routing::{
     settings::form::{FormRules, Sampling},
     table::{RowChange, Was},
     time::{Millis, UtcMillis},
-    versions::FORMS_SINCE,
 };
 
 use super::{
@@ -166,10 +165,8 @@ impl Machine {
         served: HandledBy,
         rating: u8,
     ) {
-        if self.header().machine_version >= FORMS_SINCE {
-            self.flag_rating(tenant, contact, &served, rating);
-            self.note_opinion(tenant, contact, served, OpinionValue::Rating(rating));
-        }
+        self.flag_rating(tenant, contact, &served, rating);
+        self.note_opinion(tenant, contact, served, OpinionValue::Rating(rating));
     }
 
     pub(crate) fn flag_rating(

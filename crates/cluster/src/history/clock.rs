@@ -9,7 +9,7 @@ use tandem_routing::{
     entity::WallAnchor,
     limits::{CLUSTER_TIME_JUMP_MS_MAX, INTERVAL_MS},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::{HISTORY_SINCE, OUTAGES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use crate::{
@@ -70,7 +70,7 @@ impl Machine {
             return Some(entry(Vec::new()));
         }
         let utc = utc?;
-        if machine_version < OUTAGES_SINCE || !self.is_clock_behind(time, utc) {
+        if !self.is_clock_behind(time, utc) {
             return None;
         }
         Some(entry(vec![Envelope {
@@ -88,16 +88,13 @@ impl Machine {
     pub(crate) fn ends_outage(&self, envelope: &Envelope) -> bool {
         envelope.epoch == Epoch(0)
             && matches!(envelope.command, Command::Queue(QueueCommand::SetWall { .. }))
-            && self.header().machine_version >= OUTAGES_SINCE
     }
 
     /// Sets the clock. The entry's further commands count in a new interval.
     pub(crate) fn set_clock(&mut self, utc: UtcMillis, events: &mut Vec<Event>) -> Outcome {
         let said = self.queue.utc();
         let reply = self.run_queue(&QueueCommand::SetWall { utc }, events)?;
-        if self.header().machine_version >= OUTAGES_SINCE {
-            self.keep_former_clock(said);
-        }
+        self.keep_former_clock(said);
         Ok(reply)
     }
 
@@ -150,8 +147,7 @@ impl Machine {
 
     fn insert_former_clock(&mut self, said: UtcMillis) {
         let until = self.now();
-        if self.header().machine_version < HISTORY_SINCE || self.former_clocks.get(&until).is_some()
-        {
+        if self.former_clocks.get(&until).is_some() {
             return;
         }
         let oldest = self.former_clocks.iter().next().map(|row| row.until);

@@ -5,6 +5,11 @@ use tandem_routing::{limits::INTERVAL_MS, time::ClusterTime};
 use super::shelves::{Kept, Merging, Shelf};
 use crate::{alone::lane, ids::SiteId, limits::MERGE_STEP_BYTES};
 
+/// The key of the row that says when a gap begins. It sorts after all groups.
+pub const MARKER: &[u8] = b"\xff\xffgap";
+/// A lift writes this one, so that an earlier gap keeps its beginning.
+pub const LIFT_MARKER: &[u8] = b"\xff\xffgap of a lift";
+
 /// The entries that a node has skipped.
 #[derive(Debug, Clone, Copy)]
 pub struct Gap {

@@ -123,10 +123,7 @@ impl Leader {
             return due;
         }
         due.extend(clock_change(clocks, machine));
-        if matches!(due[..], [Due::ClockJump { .. }]) && can_raise_version(machine) {
-            // Under an older version, the jump would leave the quarter of the statistics open.
-            return vec![Due::MachineVersion];
-        }
+
         if self.is_settled(clocks.now) {
             due.extend(machine.due_at(clocks.time));
             due.extend(can_raise_version(machine).then_some(Due::MachineVersion));
@@ -170,15 +167,15 @@ fn can_raise_version(machine: &Machine) -> bool {
 
 /// Anchors the log's wall-clock time when it has none or is off.
 fn clock_change(Clocks { time, utc, .. }: Clocks, machine: &Machine) -> Option<Due> {
-    let (utc, anchor) = (utc?, machine.queue().counters().wall);
+    // Before there is a cluster there is no clock to set.
+    let utc = utc.filter(|_| machine.header().machine_version > 0)?;
+    let anchor = machine.queue().counters().wall;
     let is_far = |log: &UtcMillis| utc.0 >= log.0 + BEHIND_MS || log.0 >= utc.0 + AHEAD_MS;
     let far = anchor.map(|anchor| anchor.utc_at(time)).filter(is_far);
     let jump = far.map(|from| Due::ClockJump { from, to: utc });
     let correction =
         anchor.is_none_or(|anchor| is_off(anchor, time, utc)).then_some(Due::ClockCorrection(utc));
-    let is_in_force =
-        |due: &Due| Command::from(*due).check_version(machine.header().machine_version).is_ok();
-    jump.into_iter().chain(correction).find(is_in_force)
+    jump.or(correction)
 }
 
 /// True when the clock differs enough from the log, and the anchor is old enough, to be worth an entry.

@@ -157,11 +157,7 @@ impl Machine {
 
     /// False when an agent would be rung in vain for a callback.
     pub(crate) fn may_call_back(&mut self, id: ContactId, agent: AgentId) -> bool {
-        let Some(contact) =
-            self.expected(self.queue.contacts().get(&id), "an offer has its contact")
-        else {
-            return false;
-        };
+        let contact = self.queue.contacts().get(&id).expect("an offer has its contact");
         let Some(number) = contact.callback.as_ref().map(|callback| callback.to.clone()) else {
             return true;
         };
@@ -219,7 +215,8 @@ impl Machine {
             return Ok(Reply::Done);
         }
         if waited_for && self.queue.reached(leg.contact, events) {
-            self.follow_early_hold(leg.contact);
+            // The agent's phone may hold the call already.
+            self.follow_hold(leg.contact);
             return Ok(Reply::Done);
         }
         self.end_leg(leg.id, EndCause::NotReached);

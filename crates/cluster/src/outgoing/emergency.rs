@@ -9,7 +9,6 @@ use tandem_routing::{
     settings::{EmergencyRoute, Kind},
     table::{Row, Table},
     time::{Millis, UtcMillis},
-    versions::RUNNING_EMERGENCIES_SINCE,
 };
 
 use super::CallResult;
@@ -164,9 +163,6 @@ impl Machine {
 
     /// The oldest call of the phone that has made the most, so that one phone cannot push the others out of the list.
     fn call_to_drop(&self) -> Option<(UtcMillis, u64)> {
-        if self.header().machine_version < RUNNING_EMERGENCIES_SINCE {
-            return self.emergency_calls.iter().next().map(Row::key);
-        }
         // Anybody can dial a shown number, and must not push the call out that gives them their way.
         let source =
             |row: &'_ EmergencyCall| (row.origin.phone.clone(), row.kind == EmergencyKind::Return);

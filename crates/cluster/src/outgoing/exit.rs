@@ -12,7 +12,6 @@ use tandem_routing::{
     settings::{Ban, CallCause, Grant, OutsideCallRequest, OutsideLimits},
     table::{Row, Table},
     time::{ClusterTime, Millis},
-    versions::OUTGOING_SINCE,
 };
 
 use super::CallResult;
@@ -272,7 +271,7 @@ impl Machine {
         let exit = call.exit;
         let length_max = self.admit_exit(exit, &call.number)?;
         let leg = self.open_outside_leg(call).ok_or(Refusal::NoTrunk)?;
-        if self.header().machine_version >= OUTGOING_SINCE && exit.tenant != TenantId::TESTS {
+        if exit.tenant != TenantId::TESTS {
             let agent = self.payers(exit).last().flatten();
             let row = OutsideLeg { tenant: exit.tenant, leg, agent, answered: None, length_max };
             self.index.add_outside_leg(&row);

@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 use tandem_routing::{
     table::{Row, Table},
     time::{ClusterTime, UtcMillis},
-    versions::PLANNING_SINCE,
 };
 
 use crate::{
@@ -49,7 +48,7 @@ impl Machine {
     pub(crate) fn note_time_without_leader(&mut self, time: ClusterTime) -> Option<ClusterTime> {
         let last = self.queue.time_of_last_command();
         let pause = time.since(last);
-        if pause.0 < DOWN_MS_MIN || self.header().machine_version < PLANNING_SINCE {
+        if pause.0 < DOWN_MS_MIN {
             return None;
         }
         let quarter_ends = self.open_quarter().map(|open| self.queue.interval_end(open.start));
@@ -63,7 +62,7 @@ impl Machine {
     /// Notes what the entry has shown: a clock that has stood still, and sites that have lost or regained their nodes.
     pub(crate) fn note_downtime(&mut self, clock_said: Option<UtcMillis>) {
         let is_due = self.queue.utc() != clock_said || self.nodes().touched().next().is_some();
-        if !is_due || self.header().machine_version < PLANNING_SINCE {
+        if !is_due {
             return;
         }
         let Some(now) = self.queue.utc() else { return };

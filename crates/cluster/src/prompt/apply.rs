@@ -201,9 +201,7 @@ impl Machine {
 
     fn drop_prompt(&mut self, key: &<Prompt as Row>::Key) {
         let Some(id) = self.prompts.remove(key).map(|row| row.sound) else { return };
-        let Some(sound) = self.expected(self.sounds.get(&id), "a prompt has its sound") else {
-            return;
-        };
+        let sound = self.sounds.get(&id).expect("a prompt has its sound");
         let state = match sound.state {
             SoundState::Named { prompts: prompts @ 2.. } => {
                 SoundState::Named { prompts: prompts - 1 }

@@ -56,14 +56,8 @@ impl Machine {
 
     /// Nodes of an earlier release lack the later prompts, and must decide alike.
     pub(crate) fn is_of_first_set(&self, name: &str) -> bool {
-        let since = match name {
-            tandem_flow::speech::own::RECORDING_NOTICE => {
-                tandem_routing::versions::SAFE_DEFAULTS_SINCE
-            }
-            _ if name.starts_with("campaign-") => tandem_routing::versions::CAMPAIGNS_SINCE,
-            _ => 0,
-        };
-        let is_known = self.header().machine_version >= since;
+        let is_known = name != tandem_flow::speech::own::RECORDING_NOTICE
+            || self.header().machine_version >= tandem_routing::versions::SAFE_DEFAULTS_SINCE;
         is_known && first_set::named(name).next().is_some()
     }
 

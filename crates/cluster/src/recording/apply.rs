@@ -7,7 +7,6 @@ use tandem_routing::{
     settings::{RecordingRules, center::QUOTA_RECORDINGS_S},
     table::{Row, RowChange, Was},
     time::Millis,
-    versions::{MOVED_CALLS_SINCE, RECORDING_RULES_SINCE},
 };
 
 use super::{
@@ -127,8 +126,7 @@ impl Machine {
     /// knows of no pause that begins here (invariant V2).
     fn relays_left_behind(&self, id: ContactId, present: &Name) -> Vec<Name> {
         let Some(contest) = self.contests().get(&id) else { return Vec::new() };
-        if self.header().machine_version < MOVED_CALLS_SINCE
-            || self.is_alone()
+        if self.is_alone()
             || self.node_of_relay(present).is_none_or(|node| node.site == contest.site)
         {
             return Vec::new();
@@ -141,9 +139,6 @@ impl Machine {
     fn follow_rules(&self, row: &mut Recording) {
         let id = row.about.contact;
         let Some(contact) = self.queue.contacts().get(&id) else { return };
-        if self.header().machine_version < RECORDING_RULES_SINCE {
-            return;
-        }
         let is_required = self.rules_of(id).is_some_and(|rules| rules.is_required);
         if !matches!(contact.state, ContactState::Connected { .. }) {
             // A caller who waits is free of the queue that they have left, and not yet bound by the next.

@@ -1,6 +1,6 @@
 //! Keeps the length of a recording true through an outage, in which its relay goes on and the log does not.
 
-use tandem_routing::{table::Row, time::Millis, versions::OUTAGES_SINCE};
+use tandem_routing::{table::Row, time::Millis};
 
 use super::{Progress, Recording};
 use crate::{ids::ContactId, machine::Machine};
@@ -31,7 +31,7 @@ impl Machine {
 
     /// If the end of a leg has ended its call, takes the time for which that report has waited off the recording.
     pub(crate) fn backdate_end_of_recording(&mut self, contact: ContactId, waited: Millis) {
-        if waited < LATE || self.header().machine_version < OUTAGES_SINCE {
+        if waited < LATE {
             return;
         }
         let goes_on =

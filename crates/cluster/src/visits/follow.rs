@@ -15,7 +15,6 @@ use tandem_routing::{
     name::{CallerNumber, Name},
     table::{RowChange, Was},
     time::Millis,
-    versions::MERGED_FEATURES_SINCE,
 };
 
 use super::{EndedVisit, HeardSoFar, Visit, VisitEvent, VisitReport, VisitState};
@@ -169,7 +168,6 @@ impl Machine {
             visit.state,
             VisitState::Announcement | VisitState::Flow | VisitState::Voicemail(_)
         ) && self.is_in_doubt(visit.contact)
-            && self.header().machine_version >= MERGED_FEATURES_SINCE
     }
 
     fn played(&mut self, visit: &mut Visit, events: &mut Vec<Event>) {
@@ -198,11 +196,7 @@ impl Machine {
 
     /// A visit's time has come. Where a report was due, the log goes on without it (F1).
     pub(crate) fn visit_due(&mut self, contact: ContactId, events: &mut Vec<Event>) {
-        let Some(mut visit) =
-            self.expected(self.visits.get(&contact), "a visit that is due exists").cloned()
-        else {
-            return;
-        };
+        let mut visit = self.visits.get(&contact).expect("a visit that is due exists").clone();
         visit.until = None;
         match (&visit.state, visit.walk.phase) {
             _ if self.waits_to_hear(&visit) => visit.until = Some(self.now() + LISTEN_AGAIN_AFTER),

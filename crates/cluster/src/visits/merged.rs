@@ -1,7 +1,7 @@
 //! A voicemail that both a lone site and the majority have taken. Their parts agree only up to the cut.
 
 use tandem_flow::play::Audio;
-use tandem_routing::{table::Row, time::Millis, versions::MERGED_COURSE_SINCE};
+use tandem_routing::{table::Row, time::Millis};
 
 use super::{RecordedPart, Visit, VisitState, VoicemailDraft};
 use crate::{ids::ContactId, machine::Machine};
@@ -19,15 +19,11 @@ impl Visit {
 impl Machine {
     /// True when the cluster has more of a voicemail than this visit of a lone site.
     pub(crate) fn has_longer_voicemail(&self, theirs: &Visit) -> bool {
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && self.visits.get(&theirs.contact).is_some_and(|ours| ours.spoken() > theirs.spoken())
+        self.visits.get(&theirs.contact).is_some_and(|ours| ours.spoken() > theirs.spoken())
     }
 
     /// Removes the cluster's parts that begin behind the end of the voicemail that a merge has brought.
     pub(crate) fn remove_surplus_parts(&mut self, contact: ContactId) {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return;
-        }
         let Some(spoken) = self.visits.get(&contact).map(Visit::spoken) else { return };
         let (mut part, mut bytes) = (0, 0);
         while bytes < spoken.0 * Audio::BYTES_PER_MS
@@ -47,8 +43,7 @@ impl Machine {
                 self.recorded.iter_from(&first).take_while(|part| part.contact == row.contact);
             parts.chain([row]).map(|part| part.audio.0.len() as u64).sum::<u64>()
         };
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && !self.recorded.contains(&row.key())
+        !self.recorded.contains(&row.key())
             && !self.stored_messages.contains(&row.contact)
             && self
                 .visits
@@ -62,9 +57,7 @@ impl Machine {
         if !self.visits.contains(&row.contact) {
             return;
         }
-        if self.header().machine_version >= MERGED_COURSE_SINCE
-            && self.recorded.get(&row.key()).is_some_and(|ours| *ours != row)
-        {
+        if self.recorded.get(&row.key()).is_some_and(|ours| *ours != row) {
             self.remove_parts_from(row.contact, row.part);
         }
         if !self.recorded.contains(&row.key()) {

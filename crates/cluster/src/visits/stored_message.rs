@@ -1,12 +1,10 @@
 //! Voicemail whose audio is in the nodes' stores of recordings. The log has only its length.
 //!
 //! The owner of the caller's leg writes each part to two nodes, and then reports a [`StoredPart`] in place of the
-//! audio. If the first part finds no two stores, that message goes through the log as under earlier machine versions.
+//! audio. If the first part finds no two stores, that message goes through the log.
 
 use serde::{Deserialize, Serialize};
-use tandem_routing::{
-    entity::contact_bytes, table::Table, time::Millis, versions::RECORDING_SINCE,
-};
+use tandem_routing::{entity::contact_bytes, table::Table, time::Millis};
 
 use super::{VisitState, VoicemailDraft};
 use crate::{
@@ -55,8 +53,7 @@ impl Machine {
         else {
             return None;
         };
-        let is_stored = self.header().machine_version >= RECORDING_SINCE
-            && !self.recorded.contains(&(visit.contact, 0));
+        let is_stored = !self.recorded.contains(&(visit.contact, 0));
         is_stored.then_some(MessagePart {
             contact: visit.contact,
             from: length,

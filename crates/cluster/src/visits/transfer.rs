@@ -7,7 +7,6 @@ use tandem_routing::{
     name::CallerNumber,
     settings::{CallCause, OutsideCallRequest},
     time::{ClusterTime, Millis},
-    versions::{CALLER_LIMITS_SINCE, LOOPS_SINCE},
 };
 
 use super::{Visit, VisitState, flow::Line, follow::stop_playback};
@@ -111,8 +110,7 @@ impl Machine {
 
     fn has_too_many_outside_calls(&self, visit: &Visit) -> bool {
         let is_outside = |id: &ContactId| self.legs_of(*id).any(|leg| leg.role == LegRole::Outside);
-        self.header().machine_version >= CALLER_LIMITS_SINCE
-            && self.index.visits_like(visit).filter(is_outside).count() >= TRANSFERS_PER_CALLER_MAX
+        self.index.visits_like(visit).filter(is_outside).count() >= TRANSFERS_PER_CALLER_MAX
     }
 
     /// True when this call seems to be our own transfer to this number, which forwards to us. Telephone networks drop
@@ -126,7 +124,7 @@ impl Machine {
                 .filter_map(|id| self.visits.get(&id))
                 .find(|earlier| self.may_have_caused(earlier, later.began, to))
         });
-        self.header().machine_version >= LOOPS_SINCE && chain.nth(rounds).is_some()
+        chain.nth(rounds).is_some()
     }
 
     /// True when this visit's transfer to a number can be the call that came in at that time.

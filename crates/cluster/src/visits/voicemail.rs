@@ -8,13 +8,7 @@ use tandem_flow::{
     trail::Mark,
     walk::{Input, Speech, SpeechEnd},
 };
-use tandem_routing::{
-    Comes,
-    command::Event,
-    settings::center::QUOTA_VOICEMAIL_S,
-    time::Millis,
-    versions::{CALLER_LIMITS_SINCE, MERGED_COURSE_SINCE, PATIENCE_SINCE, POLISHED_SINCE},
-};
+use tandem_routing::{Comes, command::Event, settings::center::QUOTA_VOICEMAIL_S, time::Millis};
 use tandem_rtp::polish::polish_recording;
 
 use super::{
@@ -65,9 +59,6 @@ impl Machine {
     }
 
     fn may_record(&self, visit: &Visit, is_announcement: bool) -> bool {
-        if self.header().machine_version < CALLER_LIMITS_SINCE {
-            return self.recorded_bytes() < MESSAGES_BYTES_MAX;
-        }
         if is_announcement {
             return self.recorded_bytes() < RECORDED_BYTES_MAX;
         }
@@ -100,8 +91,7 @@ impl Machine {
 
     /// True while the caller hears the words before the beep.
     pub(crate) fn may_skip_greeting(&self, visit: &Visit) -> bool {
-        self.header().machine_version >= PATIENCE_SINCE
-            && matches!(visit.state, VisitState::Voicemail(VoicemailDraft { parts: 0, .. }))
+        matches!(visit.state, VisitState::Voicemail(VoicemailDraft { parts: 0, .. }))
             && visit.speech.as_ref().is_some_and(|speech| !speech.phrases.is_empty())
     }
 
@@ -170,9 +160,7 @@ impl Machine {
         if !recording.has_voice {
             self.take_recording(visit.contact);
             let flow = self.queue.flow_named(visit.tenant, &visit.walk.flow);
-            if self.header().machine_version >= PATIENCE_SINCE
-                && flow.is_some_and(|flow| visit.walk.goes_on_after_silence(flow))
-            {
+            if flow.is_some_and(|flow| visit.walk.goes_on_after_silence(flow)) {
                 return self.walk_on(visit, Input::NothingSaid, events);
             }
             self.mark(visit, Mark::NoInput);
@@ -180,9 +168,7 @@ impl Machine {
         }
         let Some(queue) = &recording.queue else {
             let (tenant, mut audio) = (visit.tenant, self.take_recording(visit.contact));
-            if self.header().machine_version >= POLISHED_SINCE {
-                audio = polish_recording(&audio.0).map_or(audio, Audio);
-            }
+            audio = polish_recording(&audio.0).map_or(audio, Audio);
             if self.is_alone()
                 || self.store_prompt(tenant, ANNOUNCEMENT_PROMPT, None, audio).is_err()
             {
@@ -239,17 +225,12 @@ impl Machine {
         audio
     }
 
-    pub(super) fn remove_parts_from(&mut self, contact: ContactId, mut part: u32) {
-        // A merge that has broken off can leave a gap.
-        let passes_gaps = self.header().machine_version >= MERGED_COURSE_SINCE;
+    pub(super) fn remove_parts_from(&mut self, contact: ContactId, part: u32) {
         let first = (contact, part);
         let parts = self.recorded.iter_from(&first).take_while(|row| row.contact == contact);
         for next in parts.map(|row| row.part).collect::<Vec<_>>() {
-            if (passes_gaps || next == part)
-                && let Some(row) = self.recorded.remove(&(contact, next))
-            {
+            if let Some(row) = self.recorded.remove(&(contact, next)) {
                 self.index.remove_recorded(row);
-                part += 1;
             }
         }
     }

@@ -11,7 +11,6 @@ use tandem_routing::{
     flows::{Announced, Treatment},
     name::Name,
     time::{ClusterTime, Millis},
-    versions::WHILE_RINGING_SINCE,
 };
 
 use super::{Announcement, Visit, VisitState, Waiting, follow::stop_playback};
@@ -65,10 +64,8 @@ impl Machine {
             VisitState::Waiting(waiting) => waiting.place_told,
             _ => None,
         };
-        let name = self
-            .expected(self.queue.queues().get(&queue), "a contact has a queue")
-            .map(|row| row.name.to_string());
-        let mark = Mark::Queued { queue: name.unwrap_or_default() };
+        let row = self.queue.queues().get(&queue).expect("a contact has a queue");
+        let mark = Mark::Queued { queue: row.name.to_string() };
         // A caller whose agent was cut off has been greeted.
         let latest = visit.trail.iter().rfind(|(_, mark)| matches!(mark, Mark::Queued { .. }));
         let is_back =
@@ -121,8 +118,7 @@ impl Machine {
     }
 
     fn rings_in_vain(&self, contact: &Contact) -> bool {
-        self.header().machine_version >= WHILE_RINGING_SINCE
-            && matches!(contact.state, ContactState::Offered { .. })
+        matches!(contact.state, ContactState::Offered { .. })
             && self.now().since(contact.arrival + contact.talked) >= WHILE_RINGING_AFTER
     }
 

@@ -23,8 +23,9 @@ use tandem_routing::{
     name::CallerNumber,
     rules::Target,
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
+    table::TableTag,
     time::{Millis, UtcMillis},
-    versions::{ACCESS_SINCE, IDENTITIES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::{FLOOR, SAFE_DEFAULTS_SINCE},
 };
 
 use crate::common::{Sim, TENANT, admission, name};
@@ -115,8 +116,6 @@ fn each_change_has_one_record() {
     let missing = QueueCommand::RemoveQueue { tenant: TENANT, queue: name("none") };
     assert!(sim.propose(1, by(ada(TenantId::CLUSTER), Command::Queue(missing))).is_err());
     assert_eq!(records(&sim), []);
-    let mut old = Sim::of_programs(ACCESS_SINCE - 1);
-    assert!(matches!(old.propose(1, change), Err(Rejection::VersionMustBeInForce { .. })));
 }
 
 // Goal (X1): the machine itself keeps a tenant's author from sites, other tenants' things and new numbers, and refuses a
@@ -423,12 +422,16 @@ fn hire_zoe_with_credentials(sim: &mut Sim) {
 fn credentials_end_with_their_agent() {
     let remove = QueueCommand::RemoveAgent { tenant: TENANT, agent: name("zoe") };
     let credentials = |sim: &Sim| sim.machine.users().len() + sim.machine.tokens().len();
-    let mut sim = Sim::of_version(IDENTITIES_SINCE - 1);
+    let mut sim = Sim::of_version(FLOOR);
     put_user(&mut sim, TENANT, Role::Admin);
     hire_zoe_with_credentials(&mut sim);
+    let is_credential =
+        |key: &[u8]| [TableTag::User as u8, TableTag::Token as u8].contains(&key[2]);
+    let left: Vec<_> = sim.disk.clone().into_iter().filter(|(key, _)| is_credential(key)).collect();
     sim.queue(remove.clone()).unwrap();
-    assert_eq!(credentials(&sim), 3, "old entries do what they did");
-    sim.propose(1, Command::RaiseMachineVersion { to: IDENTITIES_SINCE }).unwrap();
+    sim.disk.extend(left);
+    assert_eq!(sim.reloaded().users().len() + sim.reloaded().tokens().len(), 3);
+    sim.lift_from(16);
     assert_eq!(credentials(&sim), 1);
 
     sim.time = 5_000;

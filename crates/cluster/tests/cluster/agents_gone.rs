@@ -13,7 +13,6 @@ use tandem_routing::{
     entity::{ContactState, DeviceState, EndReason, NotReadyReason, WorkState},
     limits::CONFIRM_HOLD_MS,
     time::Millis,
-    versions::UNBRIDGED_SINCE,
 };
 
 // Goal: an agent whose leg is lost for good gives the caller back to the queue, at the old place. One
@@ -49,23 +48,19 @@ fn a_caller_whose_agent_vanished_is_queued_again() {
     }
 }
 
-// Goal: a caller whom their agent could not hear outlasts the hang-up, and is offered once their relay is back. Older
-// entries end the contact as they did.
+// Goal: a caller whom their agent could not hear outlasts the hang-up, and is offered once their relay is back.
 #[test]
 fn an_unbridged_caller_waits_for_their_relay() {
-    for version in [UNBRIDGED_SINCE - 1, UNBRIDGED_SINCE] {
-        let mut sim = Sim::of_programs(version);
-        let caller = sim.call(2);
-        sim.answer("amy").unwrap();
-        let amys = sim.agent_leg("amy").unwrap().id;
-        sim.propose(2, Command::LegSilent(sim.fact(caller, ()))).unwrap();
-        sim.propose(1, Command::LegEnded(sim.fact(amys, LegEnd::PeerHungUp))).unwrap();
-        let is_kept = version == UNBRIDGED_SINCE;
-        assert_eq!(sim.machine.queue().contacts().is_empty(), !is_kept);
-        assert!(sim.machine.queue().offers().is_empty());
-        answers(&mut sim, caller);
-        assert_eq!(sim.machine.queue().offers().is_empty(), !is_kept);
-    }
+    let mut sim = Sim::center();
+    let caller = sim.call(2);
+    sim.answer("amy").unwrap();
+    let amys = sim.agent_leg("amy").unwrap().id;
+    sim.propose(2, Command::LegSilent(sim.fact(caller, ()))).unwrap();
+    sim.propose(1, Command::LegEnded(sim.fact(amys, LegEnd::PeerHungUp))).unwrap();
+    assert_eq!(sim.machine.queue().contacts().len(), 1);
+    assert!(sim.machine.queue().offers().is_empty());
+    answers(&mut sim, caller);
+    assert_eq!(sim.machine.queue().offers().len(), 1);
 }
 
 /// The caller's phone answers that it knows the call.

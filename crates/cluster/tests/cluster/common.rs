@@ -17,14 +17,14 @@ use tandem_cluster::{
     feed::FeedRow,
     ids::{BootId, ClusterId, DiskId, Epoch, GroupId, LegId, NodeId, OfferNumber, TenantId},
     machine::{Applied, MACHINE_VERSION, Machine},
-    node::RelayRecord,
+    node::{Header, RelayRecord},
 };
 use tandem_routing::{
     command::{AgentSpec, Command as QueueCommand, NumberSpec, QueueSpec, Readiness},
     digest::Digest,
     entity::{DeviceState, WorkState},
     name::{CallerNumber, Name},
-    table::RowChange,
+    table::{RowChange, TableTag, encode_row, row_key},
     time::{ClusterTime, Millis},
 };
 
@@ -116,6 +116,22 @@ impl Sim {
                 .unwrap();
         }
         sim
+    }
+
+    /// The rows as they would be if an older release had written them.
+    pub(crate) fn disk_of_version(&self, machine_version: u16) -> BTreeMap<Vec<u8>, Vec<u8>> {
+        let mut disk = self.disk.clone();
+        let key = row_key(GROUP, TableTag::Header, TenantId::CLUSTER, &[]);
+        let header = Header { machine_version, ..self.machine.header() };
+        disk.insert(key, encode_row(&header)).unwrap();
+        disk
+    }
+
+    /// Goes on as if an older release had written the rows so far.
+    pub(crate) fn lift_from(&mut self, machine_version: u16) {
+        self.disk = self.disk_of_version(machine_version);
+        self.machine = self.reloaded();
+        keep(&mut self.disk, &self.machine.lift().unwrap().changes);
     }
 
     /// Proposes without a life.

@@ -17,7 +17,6 @@ use tandem_routing::{
     },
     entity::EndReason,
     name::CallerNumber,
-    versions::CONVERSATIONS_SINCE,
 };
 
 /// A caller talks with amy.
@@ -137,19 +136,15 @@ fn holds_and_consultations_are_events() {
     assert_eq!(told(&sim), ["Ended amy", "cy held 0", "completed"]);
 }
 
-// Goal: a phone's own hold is an event too, but not in entries of the versions that had no such events.
+// Goal: a phone's own hold is an event too.
 #[test]
-fn a_phones_hold_is_an_event_since_its_version() {
-    for (version, expected) in
-        [(CONVERSATIONS_SINCE - 1, &[][..]), (CONVERSATIONS_SINCE, &["amy holds"])]
-    {
-        let mut sim = Sim::of_version(version);
-        let contact = talking(&mut sim);
-        let leg = sim.agent_leg("amy").unwrap();
-        let media = MediaRecord { direction: MediaDirection::ReceiveOnly, ..leg.media().unwrap() };
-        let report = Box::new(Report { dialog: None, media: Some(media) });
-        sim.propose(1, Command::LegReport(sim.fact(leg.id, report))).unwrap();
-        assert!(sim.machine.queue().contacts().get(&contact).unwrap().on_hold.is_some());
-        assert_eq!(told(&sim), expected);
-    }
+fn a_phones_hold_is_an_event() {
+    let mut sim = Sim::center();
+    let contact = talking(&mut sim);
+    let leg = sim.agent_leg("amy").unwrap();
+    let media = MediaRecord { direction: MediaDirection::ReceiveOnly, ..leg.media().unwrap() };
+    let report = Box::new(Report { dialog: None, media: Some(media) });
+    sim.propose(1, Command::LegReport(sim.fact(leg.id, report))).unwrap();
+    assert!(sim.machine.queue().contacts().get(&contact).unwrap().on_hold.is_some());
+    assert_eq!(told(&sim), ["amy holds"]);
 }

@@ -6,16 +6,20 @@ use std::{collections::BTreeMap, sync::LazyLock};
 use crate::common::{GROUP, Sim, TENANT, admission, keep, name};
 use proptest::prelude::*;
 use tandem_cluster::{
-    command::{Command, DutySpec, LegEnd, Rejection},
-    ids::NodeId,
-    limits::{CONVERTED_ROWS_MAX, NODES_MAX},
+    campaigns::{CampaignCommand, Switch},
+    command::{Command, LegEnd, Rejection},
+    ids::TenantId,
+    limits::CONVERTED_ROWS_MAX,
     machine::{Applied, MACHINE_VERSION, Machine},
     refounding::Calls,
 };
 use tandem_routing::{
-    command::{Command as QueueCommand, Readiness},
+    command::{Command as QueueCommand, QueueSpec, Readiness},
     digest::{Digest, row_hash},
+    name::Name,
+    settings::{Change, Edit, IfMissing, Kind, SettingsSpec},
     table::{TableTag, table_byte},
+    versions::FLOOR,
 };
 
 type Disk = BTreeMap<Vec<u8>, Vec<u8>>;
@@ -30,10 +34,10 @@ fn load(disk: &Disk) -> Machine {
     Machine::load(GROUP, disk.clone().into_iter().map(Ok::<_, ()>)).unwrap()
 }
 
-/// Versions of the nodes' rows on disk.
+/// Versions of the campaigns' rows on disk.
 fn versions(disk: &Disk) -> Vec<u8> {
-    let nodes = disk.iter().filter(|(key, _)| table_byte(key) == Some(TableTag::Node as u8));
-    nodes.map(|(_, value)| value[0]).collect()
+    let rows = disk.iter().filter(|(key, _)| table_byte(key) == Some(TableTag::Campaign as u8));
+    rows.map(|(_, value)| value[0]).collect()
 }
 
 /// Without the rows in the message: they are too many to read.
@@ -42,13 +46,35 @@ fn assert_is_stored(sim: &Sim) {
     assert!(sim.machine == sim.reloaded(), "the written rows are the state");
 }
 
-/// A center under machine version 2, with as many nodes as a cluster may have.
-fn many_nodes() -> Sim {
-    let mut sim = Sim::of_version(2);
-    for node in 4..=NODES_MAX as u64 {
-        sim.first(node, Command::AdmitNode(admission(node, "lon"))).unwrap();
-        sim.register(node);
-    }
+/// More than three entries convert.
+const CAMPAIGNS: usize = 3 * CONVERTED_ROWS_MAX + 32;
+
+fn pause(campaign: usize) -> Command {
+    let (tenant, campaign) = campaign_of(campaign);
+    CampaignCommand::Switch { tenant, campaign, to: Switch::Paused }.into()
+}
+
+/// One tenant may not have them all.
+fn campaign_of(number: usize) -> (TenantId, Name) {
+    let tenant = if number.is_multiple_of(2) { TENANT } else { TenantId(TENANT.0 + 1) };
+    (tenant, name(&format!("c{number}")))
+}
+
+fn add_campaign(sim: &mut Sim, number: usize) {
+    let (tenant, name) = campaign_of(number);
+    let changes = vec![Change { key: "queue".into(), edit: Edit::Set("sales".into()) }];
+    let spec = SettingsSpec { kind: Kind::Campaign, name, changes, if_missing: IfMissing::Create };
+    sim.queue(QueueCommand::ChangeSettings { tenant, spec: spec.into() }).unwrap();
+    sim.propose(1, pause(number)).unwrap();
+}
+
+/// A center under the floor's version, with many rows that the next version writes in another form.
+pub(crate) fn many_campaigns() -> Sim {
+    let mut sim = Sim::of_version(FLOOR);
+    sim.queue(QueueCommand::PutTenant { name: name("acme"), quotas: <_>::default() }).unwrap();
+    let queue = QueueSpec::named(name("sales"));
+    sim.queue(QueueCommand::PutQueue { tenant: campaign_of(1).0, queue }).unwrap();
+    (0..CAMPAIGNS).for_each(|number| add_campaign(&mut sim, number));
     sim
 }
 
@@ -56,10 +82,10 @@ fn many_nodes() -> Sim {
 // is about, until all are new; nobody hears of it. The next raise waits for that.
 #[test]
 fn rows_are_converted_in_bounded_steps() {
-    let mut sim = many_nodes();
-    assert_eq!(versions(&sim.disk), [1].repeat(NODES_MAX));
+    let mut sim = many_campaigns();
+    assert_eq!(versions(&sim.disk), [1].repeat(CAMPAIGNS));
     sim.call(1);
-    sim.propose(1, Command::RaiseMachineVersion { to: 3 }).unwrap();
+    sim.propose(1, Command::RaiseMachineVersion { to: MACHINE_VERSION }).unwrap();
     let mut new = 0;
     while sim.machine.is_converting() {
         assert!(sim.machine.has_work());
@@ -71,7 +97,7 @@ fn rows_are_converted_in_bounded_steps() {
         assert_eq!((&sim.last.effects[..], &sim.last.events[..]), (&[][..], &[][..]));
         assert_eq!((sim.last.history.len(), sim.last.feed.len()), (0, 0));
     }
-    assert_eq!(versions(&sim.disk), [2].repeat(NODES_MAX));
+    assert_eq!(versions(&sim.disk), [2].repeat(CAMPAIGNS));
     assert!(!sim.machine.has_work());
     assert_is_stored(&sim);
 }
@@ -79,33 +105,34 @@ fn rows_are_converted_in_bounded_steps() {
 // Goal: a raise that comes while rows are converted is refused, although every member supports it, and is taken afterwards.
 #[test]
 fn the_next_raise_waits() {
-    let mut sim = many_nodes();
+    let mut sim = many_campaigns();
     sim.supports = MACHINE_VERSION + 1;
-    (1..=NODES_MAX as u64).for_each(|node| _ = sim.register(node));
-    sim.propose(1, Command::RaiseMachineVersion { to: 3 }).unwrap();
+    (1..=3).for_each(|node| _ = sim.register(node));
+    sim.propose(1, Command::RaiseMachineVersion { to: MACHINE_VERSION }).unwrap();
     let next = Command::RaiseMachineVersion { to: MACHINE_VERSION + 1 };
-    let waits = Rejection::RowsMustBeConverted { to: MACHINE_VERSION + 1, in_force: 3 };
+    let waits =
+        Rejection::RowsMustBeConverted { to: MACHINE_VERSION + 1, in_force: MACHINE_VERSION };
     assert_eq!(sim.propose(1, next), Err(waits));
     while sim.machine.has_work() {
         sim.propose(1, Command::ContinueWork).unwrap();
     }
     // Behind it this program would have to stop: the version is not its own.
-    assert_eq!(sim.machine.header().machine_version, 3);
+    assert_eq!(sim.machine.header().machine_version, MACHINE_VERSION);
 }
 
 // Goal: a state from which a cluster is founded anew half way through a conversion is written whole, with the digest of its
 // rows.
 #[test]
 fn a_cluster_is_founded_on_a_half_converted_state() {
-    let mut sim = many_nodes();
-    sim.propose(1, Command::RaiseMachineVersion { to: 3 }).unwrap();
+    let mut sim = many_campaigns();
+    sim.propose(1, Command::RaiseMachineVersion { to: MACHINE_VERSION }).unwrap();
     assert!(sim.machine.is_converting());
     let mut founder = admission(1, "lon");
     founder.disk = tandem_cluster::ids::DiskId(7);
     let cluster = tandem_cluster::ids::ClusterId(10);
     let state = sim.machine.refounded(cluster, &founder, Calls::Live).unwrap();
     let disk: Disk = state.stored_rows().collect();
-    assert_eq!(versions(&disk), [2].repeat(NODES_MAX));
+    assert_eq!(versions(&disk), [2].repeat(CAMPAIGNS));
     assert_eq!((state.digest(), state.has_work()), (digest_of(&disk), false));
     assert!(load(&disk) == state, "the written rows are the state");
 }
@@ -115,16 +142,15 @@ fn a_cluster_is_founded_on_a_half_converted_state() {
 #[derive(Debug, Clone)]
 enum Op {
     Raise,
-    Duty(u64, bool),
+    Switch(usize),
     Register(u64),
-    Lost(u64),
-    Remove(u64),
+    Remove(usize),
     Call(u64),
     End(usize),
     Ready(bool),
     Continue,
     /// Several commands in one entry.
-    Batch(Vec<u64>),
+    Batch(Vec<usize>),
     /// The second machine begins anew from its own rows.
     Restart,
     /// The third one from those of the first.
@@ -132,18 +158,17 @@ enum Op {
 }
 
 fn op() -> impl Strategy<Value = Op> {
-    let node = || 1..NODES_MAX as u64;
+    let campaign = || 0..CAMPAIGNS;
     prop_oneof![
         2 => Just(Op::Raise),
-        4 => (node(), any::<bool>()).prop_map(|(node, drains)| Op::Duty(node, drains)),
-        2 => node().prop_map(Op::Register),
-        2 => (4..NODES_MAX as u64).prop_map(Op::Lost),
-        1 => (4..NODES_MAX as u64).prop_map(Op::Remove),
+        4 => campaign().prop_map(Op::Switch),
+        2 => (1..4_u64).prop_map(Op::Register),
+        2 => campaign().prop_map(Op::Remove),
         3 => (1..4_u64).prop_map(Op::Call),
         2 => (0..8_usize).prop_map(Op::End),
         1 => any::<bool>().prop_map(Op::Ready),
         1 => Just(Op::Continue),
-        2 => prop::collection::vec(node(), 2..5).prop_map(Op::Batch),
+        2 => prop::collection::vec(campaign(), 2..5).prop_map(Op::Batch),
         3 => Just(Op::Restart),
         2 => Just(Op::Snapshot),
     ]
@@ -155,8 +180,8 @@ struct Nodes {
     others: [(Machine, Disk); 2],
 }
 
-/// A center with many nodes, from which each history goes on.
-static BEGINNING: LazyLock<Sim> = LazyLock::new(many_nodes);
+/// A center with many campaigns, from which each history goes on.
+static BEGINNING: LazyLock<Sim> = LazyLock::new(many_campaigns);
 
 impl Nodes {
     fn new() -> Self {
@@ -178,26 +203,16 @@ impl Nodes {
     fn step(&mut self, op: &Op) {
         let sim = &mut self.sim;
         let told = match *op {
-            Op::Raise => {
-                let to = (sim.machine.header().machine_version + 1).min(MACHINE_VERSION);
-                sim.propose(1, Command::RaiseMachineVersion { to })
-            }
-            Op::Duty(node, drains) => {
-                let duty = if drains { DutySpec::Draining } else { DutySpec::Serving };
-                sim.propose(1, Command::SetDuty { node: NodeId(node), duty })
-            }
+            Op::Raise => sim.propose(1, Command::RaiseMachineVersion { to: MACHINE_VERSION }),
+            Op::Switch(campaign) => sim.propose(1, pause(campaign)),
             Op::Register(node) => {
-                let row = sim.machine.nodes().get(&NodeId(node)).unwrap();
-                if row.is_member() {
-                    sim.register(node);
-                }
+                sim.register(node);
                 return;
             }
-            Op::Lost(node) => {
-                sim.lose(node, 1);
-                return;
+            Op::Remove(number) => {
+                let (tenant, campaign) = campaign_of(number);
+                sim.propose(1, CampaignCommand::Remove { tenant, campaign }.into())
             }
-            Op::Remove(node) => sim.propose(1, Command::RemoveNode { node: NodeId(node) }),
             Op::Call(node) => sim.try_call(node).1,
             Op::End(nth) => {
                 let legs = sim.machine.legs();
@@ -212,10 +227,9 @@ impl Nodes {
                 sim.queue(QueueCommand::SetReadiness { tenant: TENANT, agent: name("amy"), to })
             }
             Op::Continue => sim.propose(1, Command::ContinueWork),
-            Op::Batch(ref nodes) => {
-                let duty = DutySpec::Draining;
-                let command = |node: &u64| Command::SetDuty { node: NodeId(*node), duty };
-                let envelopes = nodes.iter().map(|node| sim.envelope(1, command(node))).collect();
+            Op::Batch(ref campaigns) => {
+                let envelopes =
+                    campaigns.iter().map(|number| sim.envelope(1, pause(*number))).collect();
                 sim.apply(envelopes).remove(0)
             }
             Op::Restart => {

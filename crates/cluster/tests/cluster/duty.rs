@@ -48,7 +48,7 @@ fn a_new_life_serves() {
     assert_eq!(duty(&sim, 2), Some(Duty::Serving));
 }
 
-// Goal: who is no member has no duty, and while a member may not know the command nobody has another than to serve.
+// Goal: who is no member has no duty.
 #[test]
 fn only_members_have_a_duty() {
     let mut sim = Sim::center();
@@ -58,11 +58,4 @@ fn only_members_have_a_duty() {
     sim.propose(1, Command::RemoveNode { node: NodeId(3) }).unwrap();
     let removed = Err(Rejection::NodeMustNotBeRemoved(NodeId(3)));
     assert_eq!((set(&mut sim, 3, DutySpec::Draining), duty(&sim, 3)), (removed, None));
-
-    let mut sim = Sim::of_version(2);
-    let early = Err(Rejection::VersionMustBeInForce { needs: 3, in_force: 2 });
-    assert_eq!(set(&mut sim, 2, DutySpec::Draining), early);
-    sim.propose(1, Command::RaiseMachineVersion { to: 3 }).unwrap();
-    set(&mut sim, 2, DutySpec::Draining).unwrap();
-    assert!(sim.machine.nodes().get(&NodeId(2)).unwrap().is_draining());
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::common::{GROUP, Sim, TENANT, name};
 use tandem_cluster::{
     command::{Command, LegEnd},
-    feed::{At, Begin, FeedHead, Page, Reader, Record, Standing, Thing, Torn, What, feed_key},
+    feed::{At, Begin, Page, Reader, Record, Standing, Thing, Torn, What, feed_key},
     ids::ContactId,
 };
 use tandem_routing::{
@@ -302,20 +302,6 @@ fn causes_of_overflows() {
             .collect();
         assert_eq!(told, [expected]);
     }
-}
-
-// Goal: a cluster that began under version 1 has no feed until its version is raised; the digest of old
-// entries is not touched by it.
-#[test]
-fn no_feed_before_its_version() {
-    let mut sim = Sim::of_version(1);
-    sim.call(1);
-    assert!(sim.feed.is_empty());
-    assert_eq!(sim.machine.feed_head(), FeedHead::default());
-    sim.propose(1, Command::RaiseMachineVersion { to: 2 }).unwrap();
-    sim.call(1);
-    assert_eq!(sim.machine.feed_head().index, sim.index);
-    assert_eq!(sim.feed_rows()[0].head.previous, 0);
 }
 
 /// A page of at most so many rows, as a node would give it.

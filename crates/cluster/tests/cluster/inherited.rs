@@ -1,10 +1,10 @@
-//! A raise of the machine version keeps what queues and trunks did before there was a setting for it.
+//! A lift keeps what queues and trunks did before there was a setting for it.
 
 use tandem_cluster::command::Command;
 use tandem_routing::{
     command::Command as QueueCommand,
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
-    versions::MACHINE_VERSION,
+    versions::{FLOOR, MACHINE_VERSION},
 };
 
 use crate::common::{Sim, TENANT, name};
@@ -22,12 +22,10 @@ fn create(sim: &mut Sim, of: &str) {
     change(sim, (Kind::Queue, of), IfMissing::Create, "ring_ms", Edit::Set(Value::Whole(9_000)));
 }
 
-fn raised(from: u16, through: &[u16]) -> Sim {
-    let mut sim = Sim::of_version(from);
+fn lifted(from: u16) -> Sim {
+    let mut sim = Sim::of_version(FLOOR);
     create(&mut sim, "old");
-    for &to in through {
-        sim.propose(1, Command::RaiseMachineVersion { to }).unwrap();
-    }
+    sim.lift_from(from);
     sim
 }
 
@@ -43,19 +41,12 @@ fn are_on(sim: &Sim, of: &str) -> [bool; 2] {
     ]
 }
 
-// Goal: only a raise from below 8 to 17 or later sets the settings, and only on what exists. A raise that an earlier
-// release has made is replayed as it was.
+// Goal: only the rows of release 0.2.0 and before get the settings, and only what exists.
 #[test]
-fn a_raise_from_below_8_keeps_what_a_center_did() {
-    for (from, through, inherits) in [
-        (6, &[17][..], true),
-        (6, &[7, 29], true),
-        (6, &[16], false),
-        (6, &[16, MACHINE_VERSION], false),
-        (8, &[MACHINE_VERSION], false),
-    ] {
-        let mut sim = raised(from, through);
-        assert_eq!(are_on(&sim, "old"), [inherits; 2], "from {from} through {through:?}");
+fn a_lift_keeps_what_a_center_did() {
+    for (from, inherits) in [(2, true), (6, true), (16, false)] {
+        let mut sim = lifted(from);
+        assert_eq!(are_on(&sim, "old"), [inherits; 2], "from {from}");
         create(&mut sim, "new");
         assert_eq!(are_on(&sim, "new"), [false; 2]);
     }
@@ -64,7 +55,7 @@ fn a_raise_from_below_8_keeps_what_a_center_did() {
 // Goal: version 30 takes an inherited `pass_private` away, and leaves a written one, and the voicemail.
 #[test]
 fn only_a_written_pass_private_outlasts_version_30() {
-    let mut sim = raised(6, &[29]);
+    let mut sim = lifted(6);
     create(&mut sim, "new");
     let written = Edit::Set(Value::Flag(true));
     change(&mut sim, (Kind::Trunk, "new"), IfMissing::Refuse, "pass_private", written);
@@ -77,14 +68,14 @@ fn only_a_written_pass_private_outlasts_version_30() {
 // that an operator has turned on.
 #[test]
 fn an_inherited_setting_stays_until_it_is_named() {
-    let (mut sim, trunk) = (raised(6, &[29]), (Kind::Trunk, "old"));
+    let (mut sim, trunk) = (lifted(6), (Kind::Trunk, "old"));
     create(&mut sim, "old");
     change(&mut sim, trunk, IfMissing::Create, "pass_private", Edit::Reset);
     assert_eq!(are_on(&sim, "old"), [true; 2]);
 
     change(&mut sim, trunk, IfMissing::Refuse, "pass_private", Edit::Reset);
     change(&mut sim, (Kind::Queue, "old"), IfMissing::Refuse, "offer_messages", Edit::Reset);
-    sim.propose(1, Command::RaiseMachineVersion { to: 29 }).unwrap();
+
     assert_eq!(are_on(&sim, "old"), [false; 2]);
 
     change(&mut sim, trunk, IfMissing::Refuse, "pass_private", Edit::Set(Value::Flag(true)));

@@ -21,6 +21,7 @@ mod feed;
 mod histories;
 mod inherited;
 mod legs;
+mod lift;
 mod machine;
 mod mail_domains;
 mod node_states;

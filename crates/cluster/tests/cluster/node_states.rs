@@ -198,20 +198,15 @@ fn the_machine_version_needs_every_member() {
     supports(&mut sim, 2, now).unwrap();
 }
 
-// Goal: a command that a member may not know is refused until the version that knows it is in force; nothing
-// changes before.
+// Goal: a command that a member may not know is refused until the version that knows it is in force.
 #[test]
 fn new_commands_wait_for_their_version() {
-    let anchor = |sim: &mut Sim| {
-        let utc = tandem_routing::time::UtcMillis(1);
-        sim.propose(1, Command::Queue(tandem_routing::command::Command::AnchorWall { utc }))
-    };
-    let mut sim = Sim::of_version(1);
-    assert_eq!(anchor(&mut sim), Err(Rejection::VersionMustBeInForce { needs: 2, in_force: 1 }));
-    assert_eq!(sim.machine.queue().counters().wall, None);
-    sim.propose(1, Command::RaiseMachineVersion { to: 2 }).unwrap();
-    anchor(&mut sim).unwrap();
-    assert!(sim.machine.queue().counters().wall.is_some());
+    let command = || Command::from(tandem_cluster::recording::RecordingCommand::CountLostTime);
+    let mut sim = Sim::of_version(29);
+    let early = Err(Rejection::VersionMustBeInForce { needs: 30, in_force: 29 });
+    assert_eq!(sim.propose(1, command()), early);
+    sim.propose(1, Command::RaiseMachineVersion { to: 30 }).unwrap();
+    sim.propose(1, command()).unwrap();
 }
 
 // Goal: R7. A program stops at an entry under rules that it does not know, before it applies any

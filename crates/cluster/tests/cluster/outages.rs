@@ -6,7 +6,6 @@ use tandem_cluster::{
     command::{Command, LegEnd},
     figures::block::{self, Grain, Place, Subject},
     ids::{LegId, NodeId},
-    machine::MACHINE_VERSION,
     refounding::Calls,
 };
 use tandem_routing::{
@@ -15,7 +14,6 @@ use tandem_routing::{
     limits::INTERVAL_MS,
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::OUTAGES_SINCE,
 };
 
 use crate::common::{GROUP, Sim, TENANT, admission, keep, name};
@@ -97,24 +95,6 @@ fn figures_land_in_their_true_quarter() {
             assert!(shares.iter().all(|(_, share)| share.0 <= INTERVAL_MS + 1_000), "{shares:?}");
         }
     }
-}
-
-// Goal: an older machine version gets no entry that its programs would refuse, and the raise closes the stale quarter.
-#[test]
-fn a_raise_closes_the_quarter_of_an_earlier_outage() {
-    let mut sim = dated(Sim::of_version(OUTAGES_SINCE - 1));
-    sim.call(1);
-    sim.time += 1_000;
-    assert_eq!(resume(&mut sim, 72 * HOUR_MS), 0);
-    let later_ms = FOUNDED_MS + 72 * HOUR_MS;
-    assert!(
-        sim.first(1, Command::Queue(QueueCommand::SetWall { utc: UtcMillis(later_ms) })).is_err()
-    );
-    set_clock(&mut sim, later_ms);
-    sim.propose(1, Command::RaiseMachineVersion { to: MACHINE_VERSION }).unwrap();
-    sim.call(1);
-    let expected = BTreeMap::from([(quarter_ms(FOUNDED_MS), 1), (quarter_ms(later_ms), 1)]);
-    assert_eq!(offered(&sim), [expected.clone(), expected]);
 }
 
 // Goal: a restored cluster counts in today's quarter, although it opens one before it knows the time.

@@ -12,7 +12,6 @@ use tandem_cluster::{
 use tandem_routing::{
     command::Command as QueueCommand,
     time::{ClusterTime, UtcMillis},
-    versions::PLANNING_SINCE,
 };
 
 use crate::common::{GROUP, Sim, TENANT, name};
@@ -159,32 +158,28 @@ fn downtimes(sim: &Sim) -> Vec<(Option<String>, Option<u64>)> {
         .collect()
 }
 
-// Goal: the log notes a site without nodes, a time without a majority and an outage of all nodes. It notes no idle time, and
-// nothing under an older version.
+// Goal: the log notes a site without nodes, a time without a majority and an outage of all nodes. It notes no idle time.
 #[test]
 fn downtime_is_noted() {
-    for version in [PLANNING_SINCE - 1, PLANNING_SINCE] {
-        let mut sim = dated(Sim::of_version(version));
-        let mut expected = Vec::new();
-        let mut check = |sim: &Sim, new: Option<(Option<&str>, u64)>| {
-            expected.extend(new.map(|(site, seconds)| (site.map(str::to_owned), Some(seconds))));
-            assert_eq!(downtimes(sim), if version < PLANNING_SINCE { &[][..] } else { &expected });
-        };
-        sim.lose(2, 1);
-        sim.time += 3_000;
-        sim.register(2);
-        check(&sim, Some((Some("fra"), 3)));
-        // The quarter of an hour ends meanwhile, and a leader would have noticed that.
-        sim.time += 1_000_000;
-        sim.propose(1, Command::ExpireDue).unwrap();
-        check(&sim, Some((None, 1_000)));
+    let mut sim = dated(Sim::center());
+    let mut expected = Vec::new();
+    let mut check = |sim: &Sim, new: Option<(Option<&str>, u64)>| {
+        expected.extend(new.map(|(site, seconds)| (site.map(str::to_owned), Some(seconds))));
+        assert_eq!(downtimes(sim), expected);
+    };
+    sim.lose(2, 1);
+    sim.time += 3_000;
+    sim.register(2);
+    check(&sim, Some((Some("fra"), 3)));
+    // The quarter of an hour ends meanwhile, and a leader would have noticed that.
+    sim.time += 1_000_000;
+    sim.propose(1, Command::ExpireDue).unwrap();
+    check(&sim, Some((None, 1_000)));
 
-        let utc = UtcMillis(sim.machine.queue().utc().unwrap().0 + 7_200_000);
-        let entry =
-            sim.machine.entry_that_mends_time(NodeId(1), ClusterTime(sim.time), Some(utc)).unwrap();
-        sim.apply_bytes(&entry.encode().unwrap());
-        let last =
-            downtimes(&sim).pop().map(|(site, seconds)| (site, seconds.unwrap().div_ceil(10)));
-        assert_eq!(last, (version == PLANNING_SINCE).then_some((None, 720)));
-    }
+    let utc = UtcMillis(sim.machine.queue().utc().unwrap().0 + 7_200_000);
+    let entry =
+        sim.machine.entry_that_mends_time(NodeId(1), ClusterTime(sim.time), Some(utc)).unwrap();
+    sim.apply_bytes(&entry.encode().unwrap());
+    let last = downtimes(&sim).pop().map(|(site, seconds)| (site, seconds.unwrap().div_ceil(10)));
+    assert_eq!(last, Some((None, 720)));
 }

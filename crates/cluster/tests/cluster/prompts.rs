@@ -2,7 +2,7 @@
 
 use crate::common::{GROUP, Sim, TENANT, name};
 use tandem_cluster::{
-    command::{Command, Outcome, Rejection, Reply},
+    command::{Command, Outcome, Reply},
     ids::TenantId,
     limits::{PROMPT_BYTES_MAX, PROMPT_PART_BYTES, PROMPT_UPLOAD_IDLE_MS, PROMPTS_BYTES_MAX},
     machine::Machine,
@@ -193,11 +193,4 @@ fn a_damaged_copy_is_noticed() {
     let damaged = Machine::load(GROUP, rows).unwrap();
     assert_eq!(damaged.stored_audio(id), Err(DamagedSound(id)));
     assert_ne!(damaged.digest(), sim.machine.digest());
-}
-
-// Goal: no prompt enters the log while a member may not know them.
-#[test]
-fn prompts_wait_for_their_machine_version() {
-    let outcome = remove(&mut Sim::of_programs(5), "a", Languages::All);
-    assert_eq!(outcome, Err(Rejection::VersionMustBeInForce { needs: 6, in_force: 5 }));
 }

@@ -25,7 +25,7 @@ use tandem_routing::{
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     table::{TableTag, table_byte},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::LAST_RELEASED,
+    versions::FLOOR,
 };
 
 use crate::{
@@ -205,7 +205,7 @@ fn a_permission_comes_with_its_bounds() {
 // 0.4.0 cannot read.
 #[test]
 fn an_older_backup_waits_too() {
-    let sim = Sim::of_version(LAST_RELEASED);
+    let sim = Sim::of_version(FLOOR);
     let (mut blind, mut told) = (sim.reloaded(), sim.reloaded());
     blind.note_restore(true);
     assert!(refounded(blind).awaits_confirmation());
@@ -217,7 +217,7 @@ fn an_older_backup_waits_too() {
 // The command stays refused where that release may still run, and no other new command comes with it.
 #[test]
 fn a_recovery_is_confirmed_under_the_older_version() {
-    let mut sim = Sim::of_version(LAST_RELEASED);
+    let mut sim = Sim::of_version(FLOOR);
     let confirm = || Command::from(RecordingCommand::ConfirmRestore);
     assert!(sim.machine.check_version_of(&confirm()).is_err());
 
@@ -230,7 +230,7 @@ fn a_recovery_is_confirmed_under_the_older_version() {
         sim.propose(1, confirm()).unwrap();
         assert!(!sim.machine.awaits_confirmation());
     }
-    assert_eq!(sim.machine.header().machine_version, LAST_RELEASED);
+    assert_eq!(sim.machine.header().machine_version, FLOOR);
 }
 
 // Goal: no new tenant gets the recordings of one from after the backup. With the old directory its id stays taken, and

@@ -23,7 +23,6 @@ use crate::{
     requirement::{NamedRequirement, SharedRequirement},
     rules::{NamedQueueRules, Step},
     state::State,
-    versions::OPENED_SITE_SHARES_SINCE,
 };
 
 impl State {
@@ -54,7 +53,7 @@ impl State {
         let opens = state == SiteState::Open
             && self.sites.get(&id).is_some_and(|site| site.state != SiteState::Open);
         self.update_site(id, |site| site.state = state);
-        if opens && self.goes_by(OPENED_SITE_SHARES_SINCE) {
+        if opens {
             self.forget_shares();
             self.spread_again(Respread::ByWeight);
         } else {

@@ -18,7 +18,6 @@ use crate::{
     rules::{Load, Stage},
     state::State,
     time::{ClusterTime, Millis},
-    versions::BREAK_SINCE,
 };
 
 /// How a contact comes to its queue.
@@ -206,10 +205,7 @@ impl State {
         });
         let serves = |agent: &AgentId| {
             let row = self.agents.get(agent);
-            let may_come = |row: &Agent| {
-                !self.goes_by(BREAK_SINCE)
-                    || !row.takes_no_more() && self.site_is_in_service(row.site)
-            };
+            let may_come = |row: &Agent| !row.takes_no_more() && self.site_is_in_service(row.site);
             row.is_some_and(|row| {
                 row.is_at_work_for(contact.channel) && row.serves(contact) && may_come(row)
             })

@@ -9,7 +9,6 @@ use crate::{
     requirement::NamedRequirement,
     settings::Kind,
     state::State,
-    versions::LETTER_CASE_SINCE,
 };
 
 impl State {
@@ -18,9 +17,6 @@ impl State {
     /// # Errors
     /// [`Rejection::NameMustDiffer`].
     pub fn check_letter_case(&self, command: &Command) -> Result<(), Rejection> {
-        if !self.goes_by(LETTER_CASE_SINCE) {
-            return Ok(());
-        }
         let index = &self.index;
         match command {
             Command::PutSite { name, .. } => {

@@ -10,7 +10,6 @@ use crate::{
     rules::{Target, Trigger},
     state::State,
     time::Millis,
-    versions::BREAK_SINCE,
 };
 
 impl State {
@@ -65,8 +64,7 @@ impl State {
             Trigger::ExpectedWait(most) => {
                 self.index.prepare_class(contact);
                 // The queue's agents may not meet this contact's requirement.
-                let can_wait =
-                    !self.goes_by(BREAK_SINCE) || self.index.is_anybody_there_for(contact);
+                let can_wait = self.index.is_anybody_there_for(contact);
                 let expected = self.expected_wait(queue);
                 (!can_wait || expected.is_none_or(|expected| expected > most))
                     && !self.is_somebody_ready_for(contact)

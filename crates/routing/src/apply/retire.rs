@@ -15,7 +15,6 @@ use crate::{
     rules::Target,
     settings::Kind,
     state::State,
-    versions::SHORT_RETIREMENT_SINCE,
 };
 
 impl State {
@@ -198,7 +197,7 @@ impl State {
             Retiring::Rules(_) => inflow.sources_of(id).next().is_some() || inflow.is_heir(id),
             Retiring::Agents(_) => self.index.is_served(id),
         };
-        !has_rows && self.goes_by(SHORT_RETIREMENT_SINCE)
+        !has_rows
     }
 
     /// True while some live contact belongs to a queue, or waits in it besides.

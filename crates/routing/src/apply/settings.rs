@@ -90,7 +90,7 @@ impl State {
     }
 
     fn is_too_new(&self, setting: &Setting) -> bool {
-        setting.is_extra() && !self.goes_by(setting.since)
+        !self.goes_by(setting.since)
     }
 
     /// A field inside a value that not all nodes know yet, such as a new key of a flow's step.

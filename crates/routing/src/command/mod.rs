@@ -25,7 +25,6 @@ use crate::{
     rules::{NamedQueueRules, Target},
     settings::SettingsSpec,
     time::{Millis, UtcMillis},
-    versions::{FLOWS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE, WALL_CLOCK_SINCE},
 };
 
 /// What can be asked of the queue. Appended to, never reordered: the position is the encoding.
@@ -275,8 +274,8 @@ impl Command {
             | Self::Decline { .. }
             | Self::End { .. }
             | Self::ExpireDue
-            | Self::ContinueWork => 1,
-            Self::ConfigureQueue { .. }
+            | Self::ContinueWork
+            | Self::ConfigureQueue { .. }
             | Self::ConfigureAgent { .. }
             | Self::ConfigureNumber { .. }
             | Self::SetPriority { .. }
@@ -296,14 +295,15 @@ impl Command {
             | Self::RemoveSkill { .. }
             | Self::EnqueueWritten { .. }
             | Self::AnswerWritten { .. }
-            | Self::CallBack { .. } => 2,
+            | Self::CallBack { .. }
+            | Self::RemoveTrunk { .. }
+            | Self::RemovePhone { .. }
+            | Self::RemoveFlow { .. }
+            | Self::SetWall { .. }
+            | Self::RemoveTeam { .. }
+            | Self::RemoveCampaign { .. }
+            | Self::RemoveForm { .. } => crate::versions::FLOOR,
             Self::ChangeSettings { spec, .. } => spec.since(),
-            Self::RemoveTrunk { .. } | Self::RemovePhone { .. } => TELEPHONY_SINCE,
-            Self::RemoveFlow { .. } => FLOWS_SINCE,
-            Self::SetWall { .. } => WALL_CLOCK_SINCE,
-            Self::RemoveTeam { .. } => TEAMS_SINCE,
-            Self::RemoveCampaign { .. } => crate::versions::CAMPAIGNS_SINCE,
-            Self::RemoveForm { .. } => crate::versions::FORMS_SINCE,
         }
     }
 }

@@ -7,11 +7,7 @@ use super::{
     flow::{PROMPTS, texts},
     queue::PHONE_KEYS,
 };
-use crate::{
-    name::Name,
-    time::Millis,
-    versions::{CAMPAIGNS_SINCE as SINCE, SAFE_DEFAULTS_SINCE},
-};
+use crate::{name::Name, time::Millis, versions::SAFE_DEFAULTS_SINCE};
 
 const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 60 * MINUTE_MS;
@@ -25,86 +21,85 @@ const USUAL_DAY: TryWindow =
 
 settings! { CAMPAIGN:
     /// The campaign's name.
-    NAME = Setting::new("name", Named(None)).required();
+    NAME = Setting::new("name", Named(None)).required().in_row();
     /// The queue whose agents take the calls. Its rules for outside numbers, its wrap-up and its recording apply.
-    QUEUE = Setting::new("queue", Named(Some(Kind::Queue))).required().option("queue").since(SINCE);
+    QUEUE = Setting::new("queue", Named(Some(Kind::Queue))).required().option("queue");
     /// How it dials: when the agent says so, for each free agent, ahead of the agents, or without any.
     MODE = Setting::new("mode", OneOf(&["preview", "progressive", "predictive", "agentless"]))
-        .default_word("progressive").option("mode").since(SINCE);
+        .default_word("progressive").option("mode");
     /// A note about the campaign.
-    DESCRIPTION = Setting::new("description", Text(1_000)).option("description").since(SINCE);
+    DESCRIPTION = Setting::new("description", Text(1_000)).option("description");
     /// The number that its calls show. It must be one of the tenant's.
     SHOWN_NUMBER = Setting::new("shown_number", Named(None)).unset_means("the queue's")
-        .option_as("shown-number", "NUMBER").since(SINCE);
+        .option_as("shown-number", "NUMBER");
     /// The calendar within whose hours it calls. They are read on the lead's clock. A campaign starts only with hours, or
     /// with `any_time`.
-    HOURS = Setting::new("hours", Named(Some(Kind::Calendar))).option("hours").since(SINCE);
+    HOURS = Setting::new("hours", Named(Some(Kind::Calendar))).option("hours");
     /// Lets a campaign without hours call by day and by night. With hours it has no effect.
     ANY_TIME = Setting::new("any_time", Flag).option("any-time").since(SAFE_DEFAULTS_SINCE);
     /// The time zones in which a lead without one may be, as America/Chicago. The hours must hold in all of them.
     ZONES = Setting::new("zones", List(&Text(64), Order::Unique, 16)).unset_means("the calendar's")
-        .option_as("zone", "ZONE").since(SINCE);
+        .option_as("zone", "ZONE");
     /// Calls only the leads whose consent has a source.
-    NEEDS_CONSENT = Setting::new("needs_consent", Flag).option("needs-consent").since(SINCE);
+    NEEDS_CONSENT = Setting::new("needs_consent", Flag).option("needs-consent");
     /// Calls nobody while none of the tenant's do-not-call lists has a register.
-    NEEDS_REGISTER = Setting::new("needs_register", Flag).option("needs-register").since(SINCE);
+    NEEDS_REGISTER = Setting::new("needs_register", Flag).option("needs-register");
     /// Calls nobody while a register was issued more than so many days ago.
     REGISTER_DAYS_MAX = Setting::new("register_days_max", Whole(1, 3_650)).default(31)
-        .option("register-days-max").since(SINCE);
+        .option("register-days-max");
     /// The most calls to one lead, over all its numbers.
-    TRIES_MAX = Setting::new("tries_max", TRIES).default(3).option("tries-max").since(SINCE);
+    TRIES_MAX = Setting::new("tries_max", TRIES).default(3).option("tries-max");
     /// The most calls to one person within 24 hours, counting those of all the tenant's campaigns.
     DAY_TRIES_MAX = Setting::new("day_tries_max", TRIES).default(3).former_default(Preset::Unset("no limit"))
-        .option("day-tries-max").since(SINCE);
+        .option("day-tries-max");
     /// The same within seven days.
-    WEEK_TRIES_MAX = Setting::new("week_tries_max", TRIES).unset_means("no limit").option("week-tries-max").since(SINCE);
+    WEEK_TRIES_MAX = Setting::new("week_tries_max", TRIES).unset_means("no limit").option("week-tries-max");
     /// The same within 30 days.
-    MONTH_TRIES_MAX = Setting::new("month_tries_max", TRIES).unset_means("no limit").option("month-tries-max").since(SINCE);
+    MONTH_TRIES_MAX = Setting::new("month_tries_max", TRIES).unset_means("no limit").option("month-tries-max");
     /// The pause before the next try, after the lead was busy.
-    RETRY_BUSY_MS = Setting::new("retry_busy_ms", PAUSE).default(30 * MINUTE_MS).option("retry-busy").since(SINCE);
+    RETRY_BUSY_MS = Setting::new("retry_busy_ms", PAUSE).default(30 * MINUTE_MS).option("retry-busy");
     /// The same after nobody has answered.
     RETRY_NOT_ANSWERED_MS = Setting::new("retry_not_answered_ms", PAUSE).default(3 * HOUR_MS)
-        .option("retry-not-answered").since(SINCE);
+        .option("retry-not-answered");
     /// The same after the carrier has failed.
-    RETRY_FAILED_MS = Setting::new("retry_failed_ms", PAUSE).default(30 * MINUTE_MS).option("retry-failed").since(SINCE);
+    RETRY_FAILED_MS = Setting::new("retry_failed_ms", PAUSE).default(30 * MINUTE_MS).option("retry-failed");
     /// The same after an abandoned call, or one whose end is unknown.
     RETRY_ABANDONED_MS = Setting::new("retry_abandoned_ms", PAUSE).default(3 * HOUR_MS)
-        .option("retry-abandoned").since(SINCE);
+        .option("retry-abandoned");
     /// The same after an answering machine.
-    RETRY_MACHINE_MS = Setting::new("retry_machine_ms", PAUSE).default(27 * HOUR_MS).option("retry-machine").since(SINCE);
+    RETRY_MACHINE_MS = Setting::new("retry_machine_ms", PAUSE).default(27 * HOUR_MS).option("retry-machine");
     /// How long a lead's phone rings.
-    RING_MS = Setting::new("ring_ms", Shape::Millis(1_000, 120_000)).default(25_000).option("ring").since(SINCE);
+    RING_MS = Setting::new("ring_ms", Shape::Millis(1_000, 120_000)).default(25_000).option("ring");
     /// The shortest ring. No call is given up sooner, even if its agent or its node is gone.
-    RING_MIN_MS = Setting::new("ring_min_ms", Shape::Millis(0, 60_000)).default(15_000).option("ring-min").since(SINCE);
+    RING_MIN_MS = Setting::new("ring_min_ms", Shape::Millis(0, 60_000)).default(15_000).option("ring-min");
     /// For `predictive`: the most abandoned calls among the answered ones. With 0 it dials progressively.
     ABANDONED_PERCENT_MAX = Setting::new("abandoned_percent_max", Whole(0, 10)).default(3)
-        .option("abandoned-percent-max").since(SINCE);
+        .option("abandoned-percent-max");
     /// Abandoned calls are counted anew after so many days.
-    ABANDONED_DAYS = Setting::new("abandoned_days", Whole(1, 366)).default(30).option("abandoned-days").since(SINCE);
+    ABANDONED_DAYS = Setting::new("abandoned_days", Whole(1, 366)).default(30).option("abandoned-days");
     /// The prompts that an abandoned call hears. They should say who has called, and the key to opt out.
     ABANDONED_MESSAGE = Setting::new("abandoned_message", PROMPTS).unset_means("the shown number and the key")
-        .option("abandoned-message").since(SINCE);
+        .option("abandoned-message");
     /// The prompts that an agent can leave on an answering machine.
-    MACHINE_MESSAGE = Setting::new("machine_message", PROMPTS).option("machine-message").since(SINCE);
+    MACHINE_MESSAGE = Setting::new("machine_message", PROMPTS).option("machine-message");
     /// The key by which a person opts out during a message or the flow.
-    OPT_OUT_KEY = Setting::new("opt_out_key", OneOf(PHONE_KEYS)).default_word("9").option_as("opt-out-key", "KEY").since(SINCE);
+    OPT_OUT_KEY = Setting::new("opt_out_key", OneOf(PHONE_KEYS)).default_word("9").option_as("opt-out-key", "KEY");
     /// For `agentless`: the flow that an answered call runs.
-    FLOW = Setting::new("flow", Named(Some(Kind::Flow))).option("flow").since(SINCE);
+    FLOW = Setting::new("flow", Named(Some(Kind::Flow))).option("flow");
     /// The form that the desk opens with each call.
-    SCRIPT = Setting::new("script", Named(Some(Kind::Form))).unset_means("the queue's").option("script")
-        .since(crate::versions::FORMS_SINCE);
+    SCRIPT = Setting::new("script", Named(Some(Kind::Form))).unset_means("the queue's").option("script");
     /// So many of the queue's free agents are kept for incoming calls.
-    KEEP_FREE = Setting::new("keep_free", Whole(0, 200)).default(0).option("keep-free").since(SINCE);
+    KEEP_FREE = Setting::new("keep_free", Whole(0, 200)).default(0).option("keep-free");
     /// For `preview`: how long an agent has to call or skip a lead.
-    PREVIEW_MS = Setting::new("preview_ms", Shape::Millis(1_000, HOUR_MS)).default(3 * MINUTE_MS).option("preview").since(SINCE);
+    PREVIEW_MS = Setting::new("preview_ms", Shape::Millis(1_000, HOUR_MS)).default(3 * MINUTE_MS).option("preview");
     /// The most calls at once.
     CALLS_MAX = Setting::new("calls_max", Whole(1, 10_000)).unset_means("10 if agentless, else no limit")
-        .option("calls-max").since(SINCE);
+        .option("calls-max");
     /// The most new calls in a second.
     CALLS_PER_SECOND_MAX = Setting::new("calls_per_second_max", Whole(1, 200)).default(10)
-        .option("calls-per-second-max").since(SINCE);
+        .option("calls-per-second-max");
     /// For how many days its attempts are kept. The most is five years.
-    KEEP_DAYS = Setting::new("keep_days", Whole(31, 1_827)).default(1_827).option("keep-days").since(SINCE);
+    KEEP_DAYS = Setting::new("keep_days", Whole(31, 1_827)).default(1_827).option("keep-days");
 }
 
 /// The settings that protect the people whom a campaign calls, as a country's profile gives them. Neither a `put` that omits

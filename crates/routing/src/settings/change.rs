@@ -3,10 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, Kind, Need, Order, Setting, Shape, Value, Values};
-use crate::{
-    name::Name,
-    versions::{ENCRYPTION_SINCE, SAFE_DEFAULTS_SINCE},
-};
+use crate::{name::Name, versions::SAFE_DEFAULTS_SINCE};
 
 /// The changes that [`Command::ChangeSettings`](crate::command::Command::ChangeSettings) makes to one thing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,21 +48,16 @@ impl SettingsSpec {
     /// setting only by the old ones.
     #[must_use]
     pub fn since(&self) -> u16 {
-        let sets_tls = |change: &Change| {
-            let is_tls =
-                |word: &str| word.eq_ignore_ascii_case(crate::trunk::Transport::Tls.word());
-            change.key == super::trunk::TRANSPORT.key
-                && matches!(&change.edit, Edit::Set(value) if value.as_text().is_some_and(is_tls))
-        };
         let continues_recordings = |change: &Change| {
             change.key == super::queue::RECORD.key
                 && matches!(&change.edit, Edit::Set(value) | Edit::Add(value)
                     if value.as_text() == Some(super::recording::CONTINUE))
         };
         if self.changes.iter().any(continues_recordings) {
-            return SAFE_DEFAULTS_SINCE;
+            SAFE_DEFAULTS_SINCE
+        } else {
+            self.kind.since()
         }
-        if self.changes.iter().any(sets_tls) { ENCRYPTION_SINCE } else { self.kind.since() }
     }
 
     /// How many changes and values it holds.

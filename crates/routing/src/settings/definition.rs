@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use super::{Fault, Kind, Syntax, Value, Values};
-use crate::{name::Name, requirement::NamedRequirement, time::Millis, versions::EXTRAS_SINCE};
+use crate::{name::Name, requirement::NamedRequirement, time::Millis};
 
 /// Characters of a wrong text that its message repeats.
 const QUOTED_MAX: usize = 1_000;
@@ -18,8 +18,10 @@ pub struct Setting {
     /// Its default below [`SAFE_DEFAULTS_SINCE`](crate::versions::SAFE_DEFAULTS_SINCE), if that was another.
     pub former_preset: Option<Preset>,
     pub need: Need,
-    /// The machine version that introduced it; 2 stands for all of the first release.
+    /// The machine version that it needs.
     pub since: u16,
+    /// True for a name, and for a setting that has a field in its thing's row.
+    is_in_row: bool,
     pub options: Options,
     /// Its key and option in an earlier release. Both are still accepted, and exports keep this key.
     pub former: Option<&'static str>,
@@ -125,7 +127,8 @@ impl Setting {
             preset,
             former_preset: None,
             need,
-            since: 2,
+            since: crate::versions::FLOOR,
+            is_in_row: false,
             options,
             former: None,
             help: "",
@@ -168,6 +171,10 @@ impl Setting {
         Self { since: machine_version, ..self }
     }
 
+    pub(super) const fn in_row(self) -> Self {
+        Self { is_in_row: true, ..self }
+    }
+
     pub(super) const fn formerly(self, name: &'static str) -> Self {
         Self { former: Some(name), ..self }
     }
@@ -187,7 +194,7 @@ impl Setting {
     /// True when the state keeps it in [`Extras`](super::Extras), and not in a field of a row.
     #[must_use]
     pub const fn is_extra(&self) -> bool {
-        self.since >= EXTRAS_SINCE
+        !self.is_in_row
     }
 
     /// Its default as a number; 0 when it has none.

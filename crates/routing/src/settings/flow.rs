@@ -17,10 +17,7 @@ use super::{
     Syntax, Value, Values,
     queue::PHONE_KEYS,
 };
-use crate::{
-    limits::PRIORITY_MAX,
-    versions::{FLOWS_SINCE, MORE_STEPS_SINCE, SAFE_DEFAULTS_SINCE},
-};
+use crate::{limits::PRIORITY_MAX, versions::SAFE_DEFAULTS_SINCE};
 
 pub(super) const PROMPTS: Shape = List(&Written(Syntax::Prompt), Order::AsGiven, PROMPTS_MAX);
 const ACTION: &str = "action";
@@ -31,10 +28,10 @@ const RING_MS: u32 = 30_000;
 
 settings! { FLOW:
     /// The flow's name.
-    NAME = Setting::new("name", Name(None)).required();
+    NAME = Setting::new("name", Name(None)).required().in_row();
     /// The flow's steps. Callers begin at the first.
     STEP = Setting::new("step", List(&Record(STEP_FIELDS), Order::Unique, STEPS_MAX))
-        .required().since(FLOWS_SINCE);
+        .required();
 }
 
 settings! { STEP_FIELDS:
@@ -43,7 +40,7 @@ settings! { STEP_FIELDS:
     /// Plays these prompts, and ignores keys.
     SAY = Setting::new("say", PROMPTS).one_for(ACTION);
     /// Says nothing for this long, and ignores keys.
-    PAUSE_MS = Setting::new("pause_ms", Millis(100, 10_000)).one_for(ACTION).since(MORE_STEPS_SINCE);
+    PAUSE_MS = Setting::new("pause_ms", Millis(100, 10_000)).one_for(ACTION);
     /// Plays these prompts, and goes to the step that `keys` gives for the caller's key.
     MENU = Setting::new("menu", PROMPTS).one_for(ACTION);
     /// Plays these prompts, and collects digits into an attribute with the step's name.
@@ -62,7 +59,7 @@ settings! { STEP_FIELDS:
     TRANSFER = Setting::new("transfer", Name(None)).one_for(ACTION);
     /// Sends the caller to the agent, or the number of the center, that this attribute holds. Usually a `collect` step
     /// of this name has asked for the extension.
-    DIAL = Setting::new("dial", Name(None)).one_for(ACTION).since(MORE_STEPS_SINCE);
+    DIAL = Setting::new("dial", Name(None)).one_for(ACTION);
     /// Records a message, which then waits in this queue as a task.
     VOICEMAIL = Setting::new("voicemail", Name(Some(Kind::Queue))).one_for(ACTION);
     /// Ends the call.
@@ -74,13 +71,11 @@ settings! { STEP_FIELDS:
     /// The step that follows when this one fails.
     OTHERWISE = Setting::new("otherwise", Name(None)).unset_means("the number's queue");
     /// For `menu`, `collect` and `voicemail`: how often the caller is asked.
-    TRIES = Setting::new("tries", Whole(1, TRIES_MAX as u64)).default(USUAL_TRIES as u64)
-        .since(MORE_STEPS_SINCE);
+    TRIES = Setting::new("tries", Whole(1, TRIES_MAX as u64)).default(USUAL_TRIES as u64);
     /// For `menu` and `collect`: the step that follows if the caller pressed nothing in the last try.
-    NO_INPUT = Setting::new("no_input", Name(None)).unset_means("as otherwise").since(MORE_STEPS_SINCE);
+    NO_INPUT = Setting::new("no_input", Name(None)).unset_means("as otherwise");
     /// For `menu` and `collect`: the step that follows if the caller's last try was wrong.
-    WRONG_INPUT = Setting::new("wrong_input", Name(None)).unset_means("as otherwise")
-        .since(MORE_STEPS_SINCE);
+    WRONG_INPUT = Setting::new("wrong_input", Name(None)).unset_means("as otherwise");
     /// For `menu`: the step to which each key leads.
     KEYS = Setting::new("keys", Map(&OneOf(PHONE_KEYS), &Name(None), PHONE_KEYS.len()));
     /// For `ask`: the step to which each answer leads.

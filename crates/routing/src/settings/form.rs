@@ -18,7 +18,7 @@ use super::{
     flow::{PROMPTS, text, texts, whole},
     queue::HOUR_MS,
 };
-use crate::{encode::append, name::Name, time::Millis, versions::FORMS_SINCE as SINCE};
+use crate::{encode::append, name::Name, time::Millis};
 
 const CONDITION: Shape = Text(CONDITION_LEN_MAX);
 const TITLE_TEXT: Shape = Text(200);
@@ -27,28 +27,28 @@ const BOUND: Shape = Whole(0, 999_999_999_999_999);
 
 settings! { FORM:
     /// The form's name.
-    NAME = Setting::new("name", Named(None)).required();
+    NAME = Setting::new("name", Named(None)).required().in_row();
     /// What people see as its name.
-    TITLE = Setting::new("title", TITLE_TEXT).unset_means("its name").since(SINCE);
+    TITLE = Setting::new("title", TITLE_TEXT).unset_means("its name");
     /// Who fills it in: an agent during a contact, a reviewer, or a caller after their call.
-    PURPOSE = Setting::new("purpose", OneOf(&words::<_, 3>(Purpose::ALL))).default_word("script").since(SINCE);
+    PURPOSE = Setting::new("purpose", OneOf(&words::<_, 3>(Purpose::ALL))).default_word("script");
     /// For a scorecard: so many recorded calls of each agent are drawn for a review in each week.
-    SAMPLE_PER_WEEK = Setting::new("sample_per_week", Whole(1, 50)).unset_means("none").since(SINCE);
+    SAMPLE_PER_WEEK = Setting::new("sample_per_week", Whole(1, 50)).unset_means("none");
     /// For a scorecard: the same seed draws the same calls.
-    SAMPLE_SEED = Setting::new("sample_seed", Whole(0, u32::MAX as u64)).default(0).since(SINCE);
+    SAMPLE_SEED = Setting::new("sample_seed", Whole(0, u32::MAX as u64)).default(0);
     /// For a scorecard: an agent's part that is shorter than this is not drawn.
-    SAMPLE_TALK_MIN_MS = Setting::new("sample_talk_min_ms", Shape::Millis(0, HOUR_MS)).default(0).since(SINCE);
+    SAMPLE_TALK_MIN_MS = Setting::new("sample_talk_min_ms", Shape::Millis(0, HOUR_MS)).default(0);
     /// For a scorecard: each call that its caller rates so or worse gets a review. A survey's `csat` from 1 to 5 counts too.
-    REVIEW_RATING_MAX = Setting::new("review_rating_max", Whole(1, 5)).since(SINCE);
+    REVIEW_RATING_MAX = Setting::new("review_rating_max", Whole(1, 5));
     /// For a scorecard: each call with a hold of this length gets a review.
-    REVIEW_HOLD_MS = Setting::new("review_hold_ms", Shape::Millis(1_000, HOUR_MS)).since(SINCE);
+    REVIEW_HOLD_MS = Setting::new("review_hold_ms", Shape::Millis(1_000, HOUR_MS));
     /// For a scorecard: only calls that have passed one of these queues are drawn, or chosen by a rule.
     REVIEW_QUEUES = Setting::new("review_queues", List(&Named(Some(Kind::Queue)), Order::Unique, 100))
-        .unset_means("all").since(SINCE);
+        .unset_means("all");
     /// For a scorecard: each review that is drawn, or chosen by a rule, is a task in this queue.
-    TASK_QUEUE = Setting::new("task_queue", Named(Some(Kind::Queue))).since(SINCE);
+    TASK_QUEUE = Setting::new("task_queue", Named(Some(Kind::Queue)));
     /// The form's pages, in their order.
-    PAGE = Setting::new("page", List(&Record(PAGE_FIELDS), Order::Unique, PAGES_MAX)).required().since(SINCE);
+    PAGE = Setting::new("page", List(&Record(PAGE_FIELDS), Order::Unique, PAGES_MAX)).required();
 }
 
 settings! { PAGE_FIELDS:

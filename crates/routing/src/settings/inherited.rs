@@ -5,17 +5,10 @@
 //! two cases apart, and goes when the setting gets another value.
 
 use super::{Change, Edit, IfMissing, Kind, Setting, SettingsSpec, Value, Values, queue, trunk};
-use crate::{
-    ids::TenantId,
-    name::Name,
-    state::State,
-    versions::{INHERITANCE_SINCE, MESSAGES_SINCE, PASS_PRIVATE_SINCE},
-};
+use crate::{ids::TenantId, name::Name, state::State};
 
 /// The key of a mark begins so. It is stored, and has a space so that no setting can ever have it.
 const MARK: &str = "inherited ";
-
-const _: () = assert!(MESSAGES_SINCE == PASS_PRIVATE_SINCE);
 
 /// What release 0.2.0 did without a setting: it offered every voicemail, and gave every trusted trunk private headers.
 fn of_second_release(kind: Kind) -> Option<&'static Setting> {
@@ -37,14 +30,8 @@ pub(super) fn is_mark(key: &str) -> bool {
 }
 
 impl State {
-    /// Keeps what the queues and trunks of release 0.2.0 do across a raise of the machine version.
-    ///
-    /// It writes one row for each of them, all in the raising entry, so that no call meets the new default in between.
-    /// That happens once in a cluster's life, and is less work than the largest `config apply`.
-    pub fn inherit_settings(&mut self, from: u16, to: u16) {
-        if from >= MESSAGES_SINCE || to < INHERITANCE_SINCE {
-            return;
-        }
+    /// Writes down what the queues and trunks of release 0.2.0 have done without a setting.
+    pub fn inherit_from_second_release(&mut self) {
         let queues = self.queues.iter().map(|row| (Kind::Queue, row.tenant, row.name.clone()));
         let trunks = self.trunks().map(|row| (Kind::Trunk, TenantId::CLUSTER, row.name.clone()));
         let heirs: Vec<_> = queues.chain(trunks).collect();

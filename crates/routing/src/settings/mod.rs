@@ -5,7 +5,7 @@
 //! from it (`docs/adr/0025-one-definition-per-setting.md`).
 //!
 //! **To add a setting,** write its definition with `.since` and a constant of [`crate::versions`], and run
-//! `UPDATE=1 cargo test -p tandem-documents reference`. It is then an *extra*: the state keeps it by its key in a row of
+//! `UPDATE=1 cargo test -p tandem-documents reference`. It is an *extra*: the state keeps it by its key in a row of
 //! [`Extras`], so no row, command or message changes. A rule reads it with
 //! [`State::extra`](crate::state::State::extra).
 
@@ -67,13 +67,7 @@ pub use self::{
     syntax::Syntax,
     value::{Value, Values},
 };
-use crate::{
-    ids::TenantId,
-    name::Name,
-    versions::{
-        CAMPAIGNS_SINCE, EXTRAS_SINCE, FLOWS_SINCE, FORMS_SINCE, TEAMS_SINCE, TELEPHONY_SINCE,
-    },
-};
+use crate::{ids::TenantId, name::Name};
 
 /// What has settings. Appended to, never reordered: the position is the encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -118,12 +112,13 @@ impl Kind {
             | Self::Calendar
             | Self::Queue
             | Self::Number
-            | Self::Agent => EXTRAS_SINCE,
-            Self::Trunk | Self::Phone => TELEPHONY_SINCE,
-            Self::Flow => FLOWS_SINCE,
-            Self::Team => TEAMS_SINCE,
-            Self::Campaign => CAMPAIGNS_SINCE,
-            Self::Form => FORMS_SINCE,
+            | Self::Agent
+            | Self::Trunk
+            | Self::Phone
+            | Self::Flow
+            | Self::Team
+            | Self::Campaign
+            | Self::Form => crate::versions::FLOOR,
         }
     }
 

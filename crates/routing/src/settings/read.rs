@@ -9,7 +9,6 @@ use crate::{
     state::State,
     time::Millis,
     trunk::Trunk,
-    versions::MESSAGES_SINCE,
 };
 
 /// When the calls to a number are answered.
@@ -65,7 +64,7 @@ impl State {
     /// True when voicemail in this queue waits without being offered.
     #[must_use]
     pub fn keeps_messages(&self, row: &Queue) -> bool {
-        self.goes_by(MESSAGES_SINCE) && self.of_queue(row, &queue::OFFER_MESSAGES).is_none()
+        self.of_queue(row, &queue::OFFER_MESSAGES).is_none()
     }
 
     /// The agent whose direct number this is.

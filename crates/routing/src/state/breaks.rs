@@ -13,7 +13,6 @@ use crate::{
     name::Name,
     table::Row,
     time::{ClusterTime, Millis},
-    versions::BREAK_REASONS_SINCE,
 };
 
 impl State {
@@ -114,22 +113,6 @@ impl State {
         self.break_intervals.commit();
     }
 
-    /// What older machine versions do in place of [`Self::move_shared_breaks`]: the new interval leaves out what the one
-    /// before could not, and that one is not changed.
-    pub fn carry_breaks_over(&mut self, before: ClusterTime) {
-        let running = self.running_breaks(before, self.interval());
-        let rows = self.break_intervals.iter_from(&(before, TenantId(0), String::new()));
-        for row in rows.take_while(|row| row.start == before).cloned().collect::<Vec<_>>() {
-            let counted = row.time
-                + running.get(&(row.tenant, row.name.clone())).copied().unwrap_or_default();
-            let left = Millis(row.in_other_teams.0.saturating_sub(counted.0));
-            if left > Millis(0) {
-                self.update_break(row.tenant, row.name, |row| row.in_other_teams = left);
-            }
-        }
-        self.break_intervals.commit();
-    }
-
     fn running_breaks(
         &self,
         start: ClusterTime,
@@ -151,7 +134,7 @@ impl State {
 
     fn reason_of_break<'a>(&self, work: &'a WorkState) -> Option<&'a str> {
         let (WorkState::NotReady(why) | WorkState::Paused { why, .. }) = work else { return None };
-        self.goes_by(BREAK_REASONS_SINCE).then(|| why.word())
+        Some(why.word())
     }
 
     /// How much of an agent's present state lies between two times. The side that has their phone counts it.

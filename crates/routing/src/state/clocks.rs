@@ -8,7 +8,7 @@ use crate::{
     entity::{WallAnchor, interval_of},
     limits::{INTERVAL_MS, INTERVAL_OFF_MS},
     time::{ClusterTime, Millis, UtcMillis},
-    versions::{CLOCK_SINCE, OUTAGES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 struct Era {
@@ -61,18 +61,14 @@ impl State {
         Some(OpenInterval { start, start_by_clock: moment_of(clock, begins.0), end, corrected })
     }
 
-    fn former_clocks(&self) -> &[WallAnchor] {
-        if self.goes_by(OUTAGES_SINCE) { &self.former_clocks } else { &[] }
-    }
-
     /// When the present era began, if it is not the first.
     #[must_use]
     pub fn clock_set_at(&self) -> Option<ClusterTime> {
-        self.former_clocks().last().map(|clock| clock.at)
+        self.former_clocks.last().map(|clock| clock.at)
     }
 
     fn era(&self, number: usize) -> Era {
-        let (before, from) = self.former_clocks().split_at(number);
+        let (before, from) = self.former_clocks.split_at(number);
         Era {
             began: before.last().map(|clock| clock.at),
             clock: from.first().copied().or(self.counters.wall),
@@ -80,7 +76,7 @@ impl State {
     }
 
     fn era_at(&self, at: ClusterTime) -> Era {
-        self.era(self.former_clocks().partition_point(|clock| clock.at <= at))
+        self.era(self.former_clocks.partition_point(|clock| clock.at <= at))
     }
 
     /// The beginning of the running interval.
@@ -120,7 +116,7 @@ impl State {
 
     fn interval_by_clock(&self, at: ClusterTime) -> ClusterTime {
         let era = self.era_at(at);
-        let (Some(clock), true) = (era.clock, self.goes_by(CLOCK_SINCE)) else {
+        let Some(clock) = era.clock else {
             return era.began.unwrap_or_else(|| interval_of(at));
         };
         let exact = ClusterTime(at.0.saturating_sub(reading_ms(clock, at) % INTERVAL_MS));
@@ -153,7 +149,7 @@ impl State {
         let latest = start + Millis(INTERVAL_MS);
         let is_first = self.era_at(start).began.unwrap_or(ClusterTime(0)) == start;
         let next = self.interval_at(latest);
-        if is_first && next > start && self.goes_by(OUTAGES_SINCE) { next } else { latest }
+        if is_first && next > start { next } else { latest }
     }
 
     /// The quarter of an hour in which an interval began; `None` while nobody has said what time it is.
@@ -168,8 +164,7 @@ impl State {
     /// The first moment at which the clock said this or more; `None` while nobody has said what time it is.
     #[must_use]
     pub fn first_moment_of(&self, utc: UtcMillis) -> Option<ClusterTime> {
-        let era =
-            self.era(self.former_clocks().iter().take_while(|clock| clock.utc <= utc).count());
+        let era = self.era(self.former_clocks.iter().take_while(|clock| clock.utc <= utc).count());
         let clock = era.clock?;
         let moment = moment_of(clock, utc.0);
         Some(era.began.map_or(moment, |began| moment.max(began)))

@@ -15,7 +15,6 @@ use crate::{
     name::Name,
     table::{Row, Table},
     time::{ClusterTime, Millis},
-    versions::CLOCK_SINCE,
 };
 
 /// A time that an agent spent in a work state, until now.
@@ -59,10 +58,7 @@ impl State {
     /// What an agent does now and is not counted yet, by the intervals in which it passed.
     #[must_use]
     pub fn going_on(&self, agent: &Agent, now: ClusterTime) -> Vec<(ClusterTime, Millis)> {
-        if agent.login == LoginState::LoggedOut
-            || !self.goes_by(CLOCK_SINCE)
-            || self.is_away(agent.id)
-        {
+        if agent.login == LoginState::LoggedOut || self.is_away(agent.id) {
             return Vec::new();
         }
         self.shares(agent.work_since, now)
@@ -71,9 +67,6 @@ impl State {
     /// How a time is shared out among the intervals in which it passed, the running one last.
     fn shares(&self, since: ClusterTime, now: ClusterTime) -> Vec<(ClusterTime, Millis)> {
         let mut start = self.interval_at(now);
-        if !self.goes_by(CLOCK_SINCE) {
-            return vec![(start, now.since(since))];
-        }
         let (mut shares, mut end) = (Vec::new(), now);
         while start > since
             && start.0 > 0

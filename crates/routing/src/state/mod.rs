@@ -31,7 +31,6 @@ use crate::{
     table::{MACHINE_VERSION, Table},
     tables,
     time::{ClusterTime, UtcMillis},
-    versions::BREAK_SINCE,
 };
 
 tables! {
@@ -373,7 +372,7 @@ impl State {
     /// Who waits for an agent alone who takes nothing for now waits for anybody, as if they had left.
     fn nobody_waits_for(&mut self, id: AgentId) {
         let is_waited_for = self.index.waiting_for(id).next().is_some();
-        if is_waited_for && self.goes_by(BREAK_SINCE) {
+        if is_waited_for {
             self.add_work(WorkItem::SetFree { agent: id });
             self.add_work(WorkItem::Rematch);
         }

@@ -14,7 +14,6 @@ use tandem_routing::{
     settings::{Change, Edit, IfMissing, Kind, SettingsSpec, Value},
     state::State,
     time::{ClusterTime, Millis},
-    versions::SHORT_RETIREMENT_SINCE,
 };
 
 const TENANT: TenantId = TenantId::DEFAULT;
@@ -262,27 +261,18 @@ fn a_queues_requirement_counts_for_those_who_wait() {
     }
 }
 
-// Goal: a queue to which nothing refers goes within its entry, however many agents there are. Older entries take the steps
-// that they took.
+// Goal: a queue to which nothing refers goes within its entry, however many agents there are.
 #[test]
 fn an_unused_queue_goes_at_once() {
-    for (version, expected) in [(SHORT_RETIREMENT_SINCE - 1, 3), (SHORT_RETIREMENT_SINCE, 0)] {
-        let mut state = center();
-        state.go_by(version);
-        for number in 0..3 * APPLY_WORK_MAX {
-            one(&mut state, &agent(&format!("a{number}"), &[])).unwrap();
-        }
-        let queue = QueueSpec::named(name("old"));
-        one(&mut state, &Command::PutQueue { tenant: TENANT, queue }).unwrap();
-        one(&mut state, &Command::RemoveQueue { tenant: TENANT, queue: name("old") }).unwrap();
-        let mut further_entries = 0;
-        while state.queue_named(TENANT, &name("old")).is_some() {
-            one(&mut state, &Command::ContinueWork).unwrap();
-            further_entries += 1;
-        }
-        assert_eq!(further_entries, expected, "version {version}");
-        assert_eq!(invariants::check(&state), vec![]);
+    let mut state = center();
+    for number in 0..3 * APPLY_WORK_MAX {
+        one(&mut state, &agent(&format!("a{number}"), &[])).unwrap();
     }
+    let queue = QueueSpec::named(name("old"));
+    one(&mut state, &Command::PutQueue { tenant: TENANT, queue }).unwrap();
+    one(&mut state, &Command::RemoveQueue { tenant: TENANT, queue: name("old") }).unwrap();
+    assert!(state.queue_named(TENANT, &name("old")).is_none());
+    assert_eq!(invariants::check(&state), vec![]);
 }
 
 fn set(kind: Kind, of: &str, key: &str, text: &str) -> Command {

@@ -4,7 +4,7 @@ use std::{fmt::Write, fs};
 
 use tandem_routing::{
     settings::{Kind, Need, Options, Preset, Setting, Shape, Syntax},
-    versions::EXTRAS_SINCE,
+    versions::FLOOR,
 };
 
 const HEAD: &str = "# Settings
@@ -15,7 +15,7 @@ This page lists every setting of tenants, sites, calendars, queues, numbers, age
 - [`put`, `set` and spreadsheets](operating/queues-and-agents.md) use the **option**, which takes times in seconds: `--ring 20`.
 - A key with a dot is a field of the table above it. `callback.tries` is written `callback = { tries = 5 }`, or just `callback.tries = 5`.
 - A setting without a default is off or empty until you give it.
-- \"Since version 6\" means that every node must run [machine version](operating/upgrade.md) 6 or later.
+- \"Since version 30\" means that the [upgrade](operating/upgrade.md) to that machine version must be finished.
 
 The page is generated from the comments in `crates/routing/src/settings`, which are also the texts of `--help`.
 ";
@@ -65,8 +65,8 @@ fn values(shape: &Shape) -> String {
     }
 }
 
-/// Writes a setting's row and those of its fields. `since` is the machine version that the heading has named.
-fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
+/// Writes a setting's row and those of its fields.
+fn row(page: &mut String, prefix: &str, setting: &Setting) {
     let options = match &setting.options {
         Options::One(option) => std::slice::from_ref(option),
         Options::Several(options) => options,
@@ -95,7 +95,7 @@ fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
             write!(help, " Each table has exactly one {group}: {keys}.").unwrap();
         }
     }
-    if setting.is_extra() && setting.since > since {
+    if setting.since > FLOOR {
         write!(help, " Since version {}.", setting.since).unwrap();
     }
     if let Some(former) = setting.former {
@@ -104,7 +104,7 @@ fn row(page: &mut String, prefix: &str, since: u16, setting: &Setting) {
     let key = format!("{prefix}{}", setting.key);
     writeln!(page, "|`{key}`|{}|{}|{default}|{help}|", options.join(" "), values(&setting.shape))
         .unwrap();
-    fields.iter().for_each(|field| row(page, &format!("{key}."), since, field));
+    fields.iter().for_each(|field| row(page, &format!("{key}."), field));
 }
 
 // Goal: the page in docs/ is the one that the definitions make.
@@ -113,10 +113,9 @@ fn the_page_is_current() {
     let mut page = HEAD.to_owned();
     for kind in Kind::ALL {
         let head = "|key|option|values|default|meaning|\n|---|---|---|---|---|";
-        let since = if kind.since() > EXTRAS_SINCE { kind.since() } else { 0 };
-        let note = if since > 0 { format!("Since version {since}.\n\n") } else { String::new() };
-        writeln!(page, "\n## `[[{}]]`\n\n{note}{head}", kind.word()).unwrap();
-        kind.settings().iter().for_each(|setting| row(&mut page, "", since, setting));
+
+        writeln!(page, "\n## `[[{}]]`\n\n{head}", kind.word()).unwrap();
+        kind.settings().iter().for_each(|setting| row(&mut page, "", setting));
     }
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
     if std::env::var_os("UPDATE").is_some() {

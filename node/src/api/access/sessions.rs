@@ -9,7 +9,6 @@ use tandem_cluster::{
     ids::TenantId,
 };
 use tandem_proto::api::v1 as api;
-use tandem_routing::versions::IDENTITIES_SINCE;
 use tonic::{Request, Response, Status};
 
 use super::{show_grant, users::user_name};
@@ -72,13 +71,8 @@ impl Sessions for Api {
                 )?;
                 let Some(step) = step_of_code(key, &asked.code, self.core()?.utc()) else {
                     let wrong = wrong(attempt);
-                    if self.knows_identities()? {
-                        self.propose(
-                            AccessCommand::CountWrongCode(key_of(user)).into(),
-                            String::new(),
-                        )
+                    self.propose(AccessCommand::CountWrongCode(key_of(user)).into(), String::new())
                         .await?;
-                    }
                     return Err(wrong);
                 };
                 Some(step)
@@ -153,11 +147,7 @@ impl Sessions for Api {
         })?;
         let (factor, keep) =
             (SecondFactor { secret, used_step }, self.caller.token.map(|(session, _)| session));
-        let command = if self.knows_identities()? {
-            AccessCommand::ReplaceSecondFactor { user, factor, keep }
-        } else {
-            AccessCommand::SetSecondFactor { user, factor: Some(factor) }
-        };
+        let command = AccessCommand::ReplaceSecondFactor { user, factor, keep };
         self.change_user(command, String::new()).await
     }
 }
@@ -167,11 +157,6 @@ fn key_of(user: &User) -> UserKey {
 }
 
 impl Api {
-    /// False during an upgrade.
-    fn knows_identities(&self) -> Result<bool, Status> {
-        Ok(self.core()?.view(|replica, _| replica.0.header().machine_version >= IDENTITIES_SINCE))
-    }
-
     pub(super) fn begin_attempt(&self, user: Option<&str>) -> Result<Attempt<'_>, Status> {
         self.attempts.begin(self.source, user).map_err(|wait| {
             let seconds = (wait + Duration::from_secs(1)).as_secs();

@@ -46,8 +46,7 @@ impl Sites for Api {
         order::serve_now(&*self.core()?, &site).await.map_err(|error| match error {
             OrderError::NoSuchSite(_) => Status::not_found(error.to_string()),
             OrderError::NotBegun => Status::unavailable(error.to_string()),
-            OrderError::NotUpgraded
-            | OrderError::NoStandby(_)
+            OrderError::NoStandby(_)
             | OrderError::Superseded(_)
             | OrderError::OtherNode { .. }
             | OrderError::MajorityAnswers(_) => Status::failed_precondition(error.to_string()),

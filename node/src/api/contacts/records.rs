@@ -22,7 +22,6 @@ use tandem_routing::{
     entity::{ContactState, EndReason},
     name::Name,
     time::ClusterTime,
-    versions::INTEGRATIONS_SINCE,
 };
 use tonic::Status;
 
@@ -335,18 +334,16 @@ impl Api {
                 }
                 _ => {
                     let last_agent = way.talks.last().and_then(|talk| talk.agent.clone());
-                    let has_events = view.machine.header().machine_version >= INTEGRATIONS_SINCE;
+
                     Ok((
                         view.tenant,
                         ended.is_some_and(|row| view.machine.is_erased(row)),
                         last_agent,
-                        has_events,
                     ))
                 }
             }
         };
-        let (_, (tenant, is_erased, last_agent, has_events)) =
-            self.look(&asked.tenant, 0, check).await?;
+        let (_, (tenant, is_erased, last_agent)) = self.look(&asked.tenant, 0, check).await?;
         let known = outcome_of(&*self.core()?, id).await?.map(|known| (known.code, known.note));
         let (known_code, known_note) = known.unwrap_or_default();
         let code = if asked.code.is_some() { code } else { known_code };
@@ -359,11 +356,7 @@ impl Api {
         }
         let (outcome, ended) =
             (Outcome { contact: id, tenant, code, note }, ended.map(|row| row.ended));
-        let command = if has_events {
-            HistoryCommand::GiveOutcome { outcome, ended, agent: agent.or(last_agent) }
-        } else {
-            HistoryCommand::SetOutcome { outcome, ended }
-        };
+        let command = HistoryCommand::GiveOutcome { outcome, ended, agent: agent.or(last_agent) };
         self.propose(command.into(), asked.idempotency_key).await.map(drop)
     }
 }

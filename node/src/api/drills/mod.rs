@@ -4,7 +4,7 @@ mod wire;
 
 use sha2::{Digest, Sha256};
 use tandem_cluster::{
-    command::{Command, Rejection, Reply},
+    command::{Rejection, Reply},
     drills::{
         Carrier, Drill, DrillCommand, DrillId, DrillRejection, EncryptedTestCalls, Kind, Step,
         TestCalls,
@@ -55,7 +55,6 @@ impl Api {
     }
 
     async fn take_survey(&self) -> Result<Survey, Status> {
-        self.drills_are_in_force().await?;
         let core = self.core()?;
         // A lone node would present what it last heard of the other sites as facts.
         if core.alone.is_serving() {
@@ -66,15 +65,6 @@ impl Api {
 
     async fn take_choices(&self) -> Result<Choices, Status> {
         Choices::take(&*self.core()?).await.map_err(|error| Status::internal(error.to_string()))
-    }
-
-    /// Nodes of the release before would not answer, and would look broken.
-    async fn drills_are_in_force(&self) -> Result<(), Status> {
-        let (_, version) =
-            self.read(LINEARIZABLE, |machine| machine.header().machine_version).await?;
-        Command::from(DrillCommand::Staff(Vec::new()))
-            .check_version(version)
-            .map_err(|rule| refusal(&rule))
     }
 }
 
@@ -331,7 +321,6 @@ impl Drills for Api {
         &self,
         _: Request<api::MakeTestCallsRequest>,
     ) -> Answer<api::TestCallsReply> {
-        self.drills_are_in_force().await?;
         // They would blame a firewall for the drill's fault.
         if let (_, Some(id)) =
             self.read(LOCAL, |machine| Some(machine.running_drill()?.0.id)).await?

@@ -195,7 +195,7 @@ impl Gate {
     /// Waits until this node has everything that was decided before. Those who wait together share one question.
     /// A node that serves alone has nobody to ask, and does not wait.
     pub(super) async fn catch_up(&self) -> Result<(), Status> {
-        let core = self.membership.core().ok_or_else(crate::cluster::server::no_member)?;
+        let core = self.membership.member()?;
         let asked = Instant::now();
         let mut last = self.caught_up.lock().await;
         if last.0 < asked {

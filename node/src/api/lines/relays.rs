@@ -11,7 +11,6 @@ use tandem_cluster::{
     node::RelayRecord,
 };
 use tandem_proto::{api::v1 as api, relay::v1 as wire};
-use tandem_routing::versions::LINES_SINCE;
 use tokio::time::timeout;
 use tonic::{Code, Status, transport::Channel};
 
@@ -120,11 +119,15 @@ impl Api {
     ) -> Result<api::OpenLineReply, Status> {
         let (core, relay) = (self.core()?, name("relay", relay)?);
         let (node, record) = core.view(|replica, _| {
-            if replica.0.header().machine_version < LINES_SINCE {
-                return Err(Status::failed_precondition("browsers can be phones once all nodes are upgraded; see `tandem cluster upgrade`"));
-            }
-            let found = replica.0.node_of_relay(&relay).and_then(|node| Some((node.id, node.relay.clone()?)));
-            found.ok_or_else(|| Status::not_found(format!("there is no relay {relay}; choose one of those that are listed")))
+            let found = replica
+                .0
+                .node_of_relay(&relay)
+                .and_then(|node| Some((node.id, node.relay.clone()?)));
+            found.ok_or_else(|| {
+                Status::not_found(format!(
+                    "there is no relay {relay}; choose one of those that are listed"
+                ))
+            })
         })?;
         let line = LineName { relay, holder, number: random_u64() }.to_string();
         let request = wire::OpenLineRequest {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use tandem_cluster::figures::block::Subject;
 use tandem_proto::api::v1 as api;
 use tandem_reports::report::{Naming, Reading, is_of_agents, periods::By};
-use tandem_routing::{limits::INTERVAL_MS, versions::HISTORY_SINCE};
+use tandem_routing::limits::INTERVAL_MS;
 use tonic::Status;
 
 use super::{Api, center::queues::called, name_if_any, statistics::agent_figures_are_hidden};
@@ -92,11 +92,6 @@ impl Api {
 
         let look = |view: View<'_>| {
             let machine = view.machine;
-            if machine.header().machine_version < HISTORY_SINCE {
-                return Err(Status::failed_precondition(
-                    "reports begin when all nodes are upgraded; until then the last two days can be read",
-                ));
-            }
             let names_agents = is_of_agents(subject)
                 && asked.subject != "team"
                 && (name.is_some() || !asked.together);

@@ -36,7 +36,7 @@ impl Api {
         let calls = drawn.calls();
         let agents = drawn.agents(&form) as u64;
         let commands = Vec::from_iter(
-            drawn.commands().into_iter().map(|command| core.attribute(self.origin(&core), command)),
+            drawn.commands().into_iter().map(|command| command.by(self.origin(&core))),
         );
         let opened = commands.len() as u64;
         propose_all(&core, commands).await?;

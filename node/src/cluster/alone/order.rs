@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use tandem_routing::{
     entity::{Site, SiteState},
     name::Name,
-    versions::UNNOTICED_STINT_SINCE,
 };
 
 use crate::cluster::consensus::{Core, ReadError};
@@ -31,10 +30,7 @@ pub(crate) enum OrderError {
     MajorityAnswers(Name),
     #[error("this node has not begun to serve alone yet; see its log, and `tandem cluster status`")]
     NotBegun,
-    #[error(
-        "a standby that was stopped in order cannot serve alone before all hosts are upgraded; wait for the link"
-    )]
-    NotUpgraded,
+
     #[error(
         "{0} serves this site alone, or knows of a newer standby; send this to that node, with --node"
     )]
@@ -92,14 +88,7 @@ fn check_standby(core: &Core, site: &Name) -> Result<(), OrderError> {
         let row =
             machine.queue().site_named(site).ok_or_else(|| OrderError::NoSuchSite(site.clone()))?;
         match machine.standby_of(row.id).and_then(|node| machine.nodes().get(&node)) {
-            Some(standby) if standby.id == core.member.node => {
-                let is_upgraded = machine.header().machine_version >= UNNOTICED_STINT_SINCE;
-                if is_upgraded || machine.may_go_alone(standby.id) {
-                    Ok(())
-                } else {
-                    Err(OrderError::NotUpgraded)
-                }
-            }
+            Some(standby) if standby.id == core.member.node => Ok(()),
             Some(standby) => Err(OrderError::OtherNode {
                 site: site.clone(),
                 standby: standby.name.clone(),

@@ -110,11 +110,14 @@ fn load(journal: &Journal, node: NodeId) -> Result<Machine, Exit> {
         }
     });
     scanned.map_err(failed)?;
-    let machine = taken.and_then(|()| loading.end()).map_err(failed)?;
+    let mut machine = taken.and_then(|()| loading.end()).map_err(failed)?;
     if machine.stint().is_none_or(|stint| stint.owner.node != node) {
         return Err(failed(
             "the folder `alone` in its data directory is another node's journal; move it to that node, or aside",
         ));
+    }
+    if machine.awaits_lift() {
+        write(journal, &mut machine.lift().map_err(failed)?)?;
     }
     Ok(machine)
 }

@@ -8,13 +8,12 @@ use std::{
 use openraft::type_config::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use tandem_cluster::{
-    access::{Attributed, Origin},
     command::{Command, Outcome},
     ids::{DiskId, NodeId},
     node::Node,
 };
 use tandem_raft_store::{NodeRecord, StoreHandle};
-use tandem_routing::{time::UtcMillis, versions::ACCESS_SINCE};
+use tandem_routing::time::UtcMillis;
 use tonic::{Code, Request};
 
 use super::{
@@ -266,15 +265,6 @@ impl Core {
         within: Duration,
     ) -> Result<Outcome, ProposeError> {
         self.proposer.propose(command, None, within, Then::Pursue).await
-    }
-
-    /// A command with its author. During an upgrade it stays as it is, because older nodes could not read that.
-    #[must_use]
-    pub fn attribute(&self, origin: Origin, command: Command) -> Command {
-        if self.store.read(|replica, _| replica.0.header().machine_version) < ACCESS_SINCE {
-            return command;
-        }
-        Command::Attributed(Box::new(Attributed { origin, command }))
     }
 
     /// What time it is for people, by the log, and by this node's clock before the log knows.

@@ -9,10 +9,8 @@ use tandem_cluster::{
     ids::NodeId,
     machine::Machine,
     node::{Node, RelayRecord},
-    outgoing::emergency::Progress,
 };
 use tandem_proto::{api::v1 as api, relay::v1::DescribeRequest};
-use tandem_routing::versions::RUNNING_EMERGENCIES_SINCE;
 use tonic::Status;
 
 use crate::{
@@ -46,7 +44,7 @@ pub(crate) async fn set(
     };
     let drains = core.store.read(|replica, _| judge(&replica.0, node, wanted))?;
     if drains != (wanted == DutySpec::Draining) {
-        let command = core.attribute(origin, Command::SetDuty { node, duty: wanted });
+        let command = Command::SetDuty { node, duty: wanted }.by(origin);
         settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
     }
     let (legs, emergency_calls, relay) = core.store.read(|replica, _| has(&replica.0, node));
@@ -79,15 +77,8 @@ fn has(machine: &Machine, node: NodeId) -> (u64, u64, Option<RelayRecord>) {
     let Some(row) = machine.nodes().get(&node) else { return (0, 0, None) };
     let legs = machine.legs_owned_by(Owner { node, epoch: row.epoch }).count();
     // A drain leaves them alone, because a peer may refuse another node.
-    let emergencies = if machine.header().machine_version >= RUNNING_EMERGENCIES_SINCE {
-        let running = machine.running_emergencies().iter();
-        running.filter(|call| call.legs().any(|leg| leg.owner.node == node)).count()
-    } else {
-        let listed = machine.emergency_calls().iter();
-        listed
-            .filter(|call| call.node == node && !matches!(call.progress, Progress::Ended { .. }))
-            .count()
-    };
+    let running = machine.running_emergencies().iter();
+    let emergencies = running.filter(|call| call.legs().any(|leg| leg.owner.node == node)).count();
     ((legs + 2 * emergencies) as u64, emergencies as u64, row.relay.clone())
 }
 

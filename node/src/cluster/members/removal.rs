@@ -39,7 +39,7 @@ pub(crate) async fn remove(
     if voters.contains(&node) && !core.is_up(node) {
         roles::may_be_missed(core, node, &voters)?;
     }
-    let command = core.attribute(origin, Command::RemoveNode { node });
+    let command = Command::RemoveNode { node }.by(origin);
     settle(core.proposer.propose(command, None, within, Then::Forget).await)?;
     leave(core, node).await.map_err(|status| match status.code() {
         Code::FailedPrecondition | Code::Unknown => status,

@@ -1,9 +1,11 @@
 //! The replicated machine of `crates/cluster` behind the store's trait.
 
 use tandem_cluster::{
+    command::BatchError,
+    history::gap::LIFT_MARKER,
     ids::{ContactId, GroupId, TenantId},
     loading::{LoadError, Loading},
-    machine::{Effect, Machine},
+    machine::{Applied, Effect, Machine},
     recording::catalog,
 };
 use tandem_raft_store as store;
@@ -35,14 +37,6 @@ pub enum Notice {
     Topics(Vec<Topic>),
 }
 
-/// An entry that this program cannot read stops the node: going on would diverge (invariant R7).
-#[derive(Debug, thiserror::Error)]
-#[error("log entry {index} cannot be applied: {reason}")]
-struct Unreadable {
-    index: u64,
-    reason: String,
-}
-
 impl store::Machine for Replica {
     type Effect = Notice;
     type LoadError = LoadError<store::RowsInterrupted>;
@@ -65,11 +59,31 @@ impl store::Machine for Replica {
     }
 
     fn apply(&mut self, position: store::LogId, data: &[u8]) -> store::Applied<Notice> {
-        let index = position.index;
-        let applied = match self.0.apply(index, data) {
+        let applied = self.0.apply(position.index, data);
+        self.for_store(applied)
+    }
+
+    fn holds_entries(&self) -> bool {
+        self.0.awaits_lift()
+    }
+
+    fn apply_held(&mut self) -> store::Applied<Notice> {
+        let applied = self.0.lift();
+        self.for_store(applied)
+    }
+
+    fn digest(&self) -> [u8; 16] {
+        self.0.digest().0.to_be_bytes()
+    }
+}
+
+impl Replica {
+    fn for_store(&self, applied: Result<Applied, BatchError>) -> store::Applied<Notice> {
+        let applied = match applied {
             Ok(applied) => applied,
             #[expect(clippy::panic, reason = "the store's contract: a panic here stops the node")]
-            Err(error) => panic!("{}", Unreadable { index, reason: error.to_string() }),
+            // Going on would diverge (invariant R7).
+            Err(error) => panic!("this program cannot apply it: {error}"),
         };
         // Test calls count in no metric of the queue.
         let is_real = |event: &Event| match event {
@@ -99,6 +113,10 @@ impl store::Machine for Replica {
             .chain(recordings.map(Notice::Catalog))
             .chain([Notice::Topics(topics)])
             .collect();
+        let gap = applied.gap_begins.map(|begins| store::RowChange::Put {
+            key: LIFT_MARKER.to_vec(),
+            value: begins.0.to_be_bytes().to_vec(),
+        });
         let ranges = applied.outcomes.ranges().collect::<Vec<_>>();
         let outcomes = bytes::Bytes::from(applied.outcomes.into_bytes());
         store::Applied {
@@ -107,13 +125,15 @@ impl store::Machine for Replica {
                 note: bytes::Bytes::new(),
             },
             rows: applied.changes.into_iter().map(row_change).collect(),
-            history: applied.history.into_iter().chain(applied.feed).map(row_change).collect(),
+            history: applied
+                .history
+                .into_iter()
+                .chain(applied.feed)
+                .map(row_change)
+                .chain(gap)
+                .collect(),
             effects,
         }
-    }
-
-    fn digest(&self) -> [u8; 16] {
-        self.0.digest().0.to_be_bytes()
     }
 }
 

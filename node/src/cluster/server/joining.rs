@@ -12,7 +12,7 @@ use tandem_raft_store::NodeRecord;
 use tonic::{Code, Status, transport::Channel};
 
 use super::{
-    member::{Membership, no_member, to_its_end},
+    member::{Membership, to_its_end},
     records::{codec_error, endpoint, node_record},
 };
 use crate::{
@@ -44,7 +44,7 @@ impl Membership {
         address: &str,
         leaves: Option<NodeId>,
     ) -> Result<(AdmitNode, u64), Status> {
-        let core = self.core().ok_or_else(no_member)?;
+        let core = self.member()?;
         let newcomer = self.look_up(&core, address).await?;
         newcomer.may_join(&core, leaves).await?;
         Ok((newcomer.admit, core.voters().len() as u64))
@@ -62,14 +62,14 @@ impl Membership {
         role: Role,
         leaves: Option<NodeId>,
     ) -> Result<(AdmitNode, u64), Status> {
-        let core = self.core().ok_or_else(no_member)?;
+        let core = self.member()?;
         let mut newcomer = self.look_up(&core, address).await?;
         if let Some(leaves) = leaves {
             // A removal is final, so first check that the newcomer can join.
             newcomer.may_join(&core, Some(leaves)).await?;
             removal::remove(&core, origin.clone(), leaves, STEP_WITHIN).await?;
         }
-        let admit = core.attribute(origin, Command::AdmitNode(newcomer.admit.clone()));
+        let admit = Command::AdmitNode(newcomer.admit.clone()).by(origin);
         settle(core.proposer.propose(admit, None, STEP_WITHIN, Then::Forget).await)?;
         let voters = newcomer.take_its_place(&core, role).await?;
         Ok((newcomer.admit, voters))

@@ -1,12 +1,13 @@
 //! Reads what a data directory of the old cluster knows of the time after a backup.
 
 use tandem_cluster::{
+    history::gap,
     later_history::{ErasedSince, restored_fact},
     machine::Machine,
 };
 use tandem_raft_store::{Row, StoppedStore};
 
-use crate::cluster::{replica::Replica, storage::history::GAP};
+use crate::cluster::replica::Replica;
 
 /// What a restore carries over.
 #[derive(Debug)]
@@ -43,7 +44,9 @@ impl Later {
             }
             erased.add_unfinished(state, &old.machine.0);
         }
-        let is_history_whole = old.unreadable_history.is_none() && old.history_row(GAP).is_none();
+        let has_gap =
+            [gap::MARKER, gap::LIFT_MARKER].iter().any(|key| old.history_row(key).is_some());
+        let is_history_whole = old.unreadable_history.is_none() && !has_gap;
         Self { state: old.take_machine().0.0, follows_backup, is_history_whole, erased, facts }
     }
 

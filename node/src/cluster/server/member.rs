@@ -3,9 +3,14 @@
 //! With an empty data directory the process waits for `init` or `join` and takes no part in Raft. With a member's
 //! directory it resumes. It never repairs or adopts a directory silently (invariants D1, D3).
 
-use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::Path,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
-use openraft::SnapshotPolicy;
+use openraft::{SnapshotPolicy, storage::RaftLogStorage};
 use tandem_cluster::{
     command::Command,
     ids::{ClusterId, DiskId, NodeId},
@@ -13,8 +18,8 @@ use tandem_cluster::{
 };
 use tandem_proto::cluster::v1 as wire;
 use tandem_raft_store::{
-    self as store, DirectoryState, Expected, IdentityStage, NodeRecord, Opened, Options, Start,
-    Store, format::identity::IdentityRecord, survey,
+    self as store, DirectoryState, Expected, IdentityStage, LogReader, NodeRecord, Opened, Options,
+    Start, Store, format::identity::IdentityRecord, survey,
 };
 use tokio::sync::watch;
 use tonic::Status;
@@ -40,6 +45,7 @@ use crate::{
         transport::{
             Claim, Member, Network, Peers, RoundTrips, SnapshotTransfers, set_back, wrong_disk,
         },
+        upgrade::lift,
     },
     exit::Exit,
     node_config::Config,
@@ -53,6 +59,8 @@ pub struct Membership {
     /// The disk that a new directory would get.
     pub(super) new_disk: DiskId,
     core: watch::Sender<Option<Arc<Core>>>,
+    /// The same from the moment at which Raft runs. Data of an older release must be lifted before anything else may use it.
+    raft_core: OnceLock<Arc<Core>>,
     /// One founding or joining at a time.
     pub(super) changing: tokio::sync::Mutex<()>,
     registrations: watch::Sender<Option<Registration>>,
@@ -71,6 +79,7 @@ impl Membership {
         let membership = Arc::new(Self {
             new_disk,
             core: watch::Sender::new(None),
+            raft_core: OnceLock::new(),
             changing: tokio::sync::Mutex::default(),
             registrations: watch::Sender::new(None),
             exit: watch::Sender::new(None),
@@ -101,16 +110,39 @@ impl Membership {
             DirectoryState::Node(record) => {
                 let node = membership.config.node.id;
                 let expected = Expected { cluster: record.identity.cluster, node };
-                membership.open(Start::Resume(expected), None).await?;
+                let (core, log) = membership.open(Start::Resume(expected), None).await?;
+                let started = if lift::is_awaited(&core) {
+                    membership.await_lift(&core, log).await
+                } else {
+                    membership.serve(&core, log).await
+                };
+                if started.is_err() {
+                    registration::close(&core).await;
+                }
+                started?;
             }
         }
         Ok(membership)
     }
 
-    /// The running core; `None` while the disk is new.
+    /// The running core; `None` while the disk is new, or awaits its lift.
     #[must_use]
     pub fn core(&self) -> Option<Arc<Core>> {
         self.core.borrow().clone()
+    }
+
+    /// The running core, for a call that needs a member. The client may try another node.
+    ///
+    /// # Errors
+    /// UNAVAILABLE, with the reason.
+    pub fn member(&self) -> Result<Arc<Core>, Status> {
+        let why = if self.raft_core().is_some() { lift::AWAITS_LIFT } else { NO_MEMBER };
+        self.core().ok_or_else(|| Status::unavailable(why))
+    }
+
+    /// The core that takes part in Raft, also while it awaits its lift.
+    pub(crate) fn raft_core(&self) -> Option<Arc<Core>> {
+        self.raft_core.get().cloned()
     }
 
     /// Waits until this node is a member.
@@ -153,6 +185,9 @@ impl Membership {
     /// a member after its store exists.
     #[must_use]
     pub fn refuse_newcomer(&self, claim: &Claim) -> Status {
+        if self.raft_core().is_some() {
+            return Status::unavailable(lift::AWAITS_LIFT);
+        }
         let node = NodeId(self.config.node.id);
         if claim.to == node && claim.to_disk != DiskId::NONE {
             let status = if claim.to_disk == self.new_disk {
@@ -170,7 +205,7 @@ impl Membership {
     #[must_use]
     pub fn identify(&self) -> wire::IdentifyReply {
         let node = &self.config.node;
-        let core = self.core();
+        let core = self.raft_core();
         let disk = core.as_ref().map_or(self.new_disk, |core| core.member.disk);
         wire::IdentifyReply {
             node: node.id,
@@ -260,14 +295,22 @@ impl Membership {
     ) -> Result<Arc<Core>, Status> {
         let cluster = store::ClusterId(cluster.0);
         let identity = reserved::identity(&self.config.node, cluster, self.new_disk.0);
-        self.open(Start::Create(identity), farthest)
-            .await
-            .map_err(|exit| Status::failed_precondition(exit.to_string()))
+        let refused = |exit: Exit| Status::failed_precondition(exit.to_string());
+        let (core, log) = self.open(Start::Create(identity), farthest).await.map_err(refused)?;
+        if let Err(exit) = self.serve(&core, log).await {
+            registration::close(&core).await;
+            return Err(refused(exit));
+        }
+        Ok(core)
     }
 
-    /// Opens the store and starts a member's tasks. `farthest` is the longest round trip to a voter, if the admitting
+    /// Opens the store and starts Raft. `farthest` is the longest round trip to a voter, if the admitting
     /// node sent it.
-    async fn open(&self, start: Start, farthest: Option<Duration>) -> Result<Arc<Core>, Exit> {
+    async fn open(
+        &self,
+        start: Start,
+        farthest: Option<Duration>,
+    ) -> Result<(Arc<Core>, LogReader), Exit> {
         let config = Arc::clone(&self.config);
         let exit = self.exit.clone();
         let options = Options::new(&config.node.data_dir, start, move |fatal| {
@@ -276,21 +319,65 @@ impl Membership {
         let traces = crate::trace::Traces::new(config.telemetry.trace_legs as usize);
         let observed = Arc::new(Observed::new(NodeId(config.node.id), traces));
         let observer = Observer(Arc::clone(&observed));
-        let opened: Opened<Replica> =
+        let mut opened: Opened<Replica> =
             tokio::task::spawn_blocking(move || Store::open::<Replica>(&options, observer))
                 .await
                 .map_err(|error| Exit::Storage(error.to_string()))?
                 .map_err(|error| Exit::from_open(&error))?;
-        let core = Box::pin(self.start(opened, observed, farthest)).await?;
+        let log = opened.log.get_log_reader().await;
+        Ok((Box::pin(self.start(opened, observed, farthest)).await?, log))
+    }
+
+    /// Takes part in Raft, and serves once the cluster is lifted.
+    async fn await_lift(self: &Arc<Self>, core: &Arc<Core>, log: LogReader) -> Result<(), Exit> {
+        lift::check_start(core, &self.config).await?;
+        tracing::warn!("{}", lift::AWAITS_LIFT);
+        self.run_raft(core);
+        let (this, core) = (Arc::clone(self), Arc::clone(core));
+        self.run_vital("the lift", async move {
+            let served = async {
+                lift::until_lifted(&core).await?;
+                tracing::info!("this node's data is lifted");
+                core.clock.applied(core.store.read(|replica, _| replica.0.now()));
+                this.serve(&core, log).await
+            };
+            if let Err(reason) = served.await {
+                this.end(reason);
+            }
+        });
+        Ok(())
+    }
+
+    /// Starts a member's tasks.
+    async fn serve(&self, core: &Arc<Core>, log: LogReader) -> Result<(), Exit> {
         // Before anybody can use the core: a node with a journal must not serve from its replica.
-        let stint = alone::Stint::resume(&core, config.node.data_dir.clone()).await;
-        if stint.is_err() {
-            registration::close(&core).await;
+        let stint = alone::Stint::resume(core, self.config.node.data_dir.clone()).await?;
+        self.run_raft(core);
+        self.core.send_replace(Some(Arc::clone(core)));
+        self.run(core, stint);
+        let (core, exit) = (Arc::clone(core), self.exit.clone());
+        self.run_vital("the lift", async move {
+            // A new member may still be sent a log that begins below the floor.
+            match lift::until_lifted(&core).await {
+                Ok(()) => lift::drop_older_entries(&core, log).await,
+                Err(reason) => end(&exit, reason),
+            }
+        });
+        Ok(())
+    }
+
+    /// The tasks that Raft needs, unless they run.
+    fn run_raft(&self, core: &Arc<Core>) {
+        if self.raft_core.set(Arc::clone(core)).is_err() {
+            return;
         }
-        let stint = stint?;
-        self.core.send_replace(Some(Arc::clone(&core)));
-        self.run(&core, stint);
-        Ok(core)
+        self.run_vital("the heartbeat", heartbeats::run(Arc::clone(core)));
+        let (raft, exit) = (core.raft.clone(), self.exit.clone());
+        self.run_vital("the task that watches Raft", async move {
+            if let Some(reason) = raft_exit::until_ended(&raft).await {
+                end(&exit, reason);
+            }
+        });
     }
 
     async fn start(
@@ -398,7 +485,6 @@ impl Membership {
         let core = || Arc::clone(core);
         let kept_for = self.config.node.history_kept_for();
         self.run_vital("the clock", keep_clock(core()));
-        self.run_vital("the heartbeat", heartbeats::run(core()));
         self.run_vital("the leader's task", leader::run(core(), Arc::clone(&self.config)));
         tokio::spawn(tell_leaders(core()));
         self.run_vital("the snapshot task", snapshots::keep(core()));
@@ -417,12 +503,6 @@ impl Membership {
             (alone::keep(core(), self.config.node.data_dir.clone(), stint), self.exit.clone());
         self.run_vital("the task that serves alone", async move {
             if let Err(reason) = stints.await {
-                end(&exit, reason);
-            }
-        });
-        let (raft, exit) = (core().raft.clone(), self.exit.clone());
-        self.run_vital("the task that watches Raft", async move {
-            if let Some(reason) = raft_exit::until_ended(&raft).await {
                 end(&exit, reason);
             }
         });
@@ -523,12 +603,6 @@ fn raft_config(
 /// The message of a node whose disk is new.
 pub const NO_MEMBER: &str = "this node's disk is new: let a member of the cluster take it in with `tandem cluster \
                                     join`; only the very first node of all founds one, with `tandem cluster init`";
-
-/// The refusal of calls that need a member; the client may try another node.
-#[must_use]
-pub fn no_member() -> Status {
-    Status::unavailable(NO_MEMBER)
-}
 
 fn foreign(dir: &Path, example: &str) -> String {
     format!(

@@ -12,8 +12,4 @@ pub(crate) mod refound;
 mod reserved;
 
 pub use self::{later::Later, member::NO_MEMBER, refound::refound};
-pub use self::{
-    member::{Membership, no_member},
-    peer_service::PeerService,
-    raft_service::RaftService,
-};
+pub use self::{member::Membership, peer_service::PeerService, raft_service::RaftService};

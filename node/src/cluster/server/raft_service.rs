@@ -40,7 +40,7 @@ impl RaftService {
     fn core<T>(&self, request: &Request<T>) -> Result<Arc<Core>, Status> {
         require_role(request, &[Role::Node])?;
         let claim = Claim::read(request.metadata())?;
-        let Some(core) = self.membership.core() else {
+        let Some(core) = self.membership.raft_core() else {
             return Err(self.membership.refuse_newcomer(&claim));
         };
         core.member.accept(&claim)?;

@@ -13,7 +13,7 @@ use tandem_cluster::{
     refounding::Calls,
 };
 use tandem_raft_store::{self as store, Identity, IdentityStage, LogId, StoppedStore};
-use tandem_routing::{settings::Value, time::UtcMillis, versions::ACCESS_SINCE};
+use tandem_routing::{settings::Value, time::UtcMillis};
 
 use super::{
     Later,
@@ -77,9 +77,7 @@ pub fn refound(
         state.repeat_later_erasures(&later.state, later.erased).map_err(refused)?;
         later.facts.into_iter().for_each(|fact| stopped.add_to_history(fact));
     }
-    if state.header().machine_version >= ACCESS_SINCE {
-        stopped.add_to_history(gap.stored(state.group(), state.queue().counters().ordinal));
-    }
+    stopped.add_to_history(gap.stored(state.group(), state.queue().counters().ordinal));
     let digest = state.digest().0.to_be_bytes();
     let begins = stopped
         .found(&config.node.data_dir, identity, record, digest, state.stored_rows())

@@ -17,7 +17,6 @@ use tandem_cluster::{
     recording::{RecordedDay, RecordingCommand, Stretch},
 };
 use tandem_raft_store::StoreError;
-use tandem_routing::versions::INTEGRATIONS_SINCE;
 
 use super::{GROUP, OnDisk, Store, callers::Callers, history, old_entries::OldEntries, read_aside};
 use crate::{
@@ -192,8 +191,7 @@ async fn tell_the_log(core: &Core, erased: Vec<(ContactId, RecordedDay)>) -> boo
 
 /// Makes the events of these contacts. False when the log has not taken them all.
 async fn tell_of_contacts(core: &Core, contacts: &[(TenantId, ContactId)]) -> bool {
-    let version = core.store.read(|replica, _| replica.0.header().machine_version);
-    if !is_teller(core) || version < INTEGRATIONS_SINCE {
+    if !is_teller(core) {
         return true;
     }
     for some in contacts.chunks(ERASED_CONTACTS_TOLD_MAX) {

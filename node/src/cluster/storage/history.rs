@@ -8,7 +8,11 @@ use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     feed::feed_key,
-    history::{erasure::Round, gap::Gap, shelves::Shelf},
+    history::{
+        erasure::Round,
+        gap::{Gap, MARKER},
+        shelves::Shelf,
+    },
     ids::{DiskId, NodeId, SiteId},
     machine::Machine,
 };
@@ -27,8 +31,6 @@ use crate::{
     rpc::peer_client::PeerClient,
 };
 
-/// The key of the marker row; it sorts after all groups.
-pub(crate) const GAP: &[u8] = b"\xff\xffgap";
 /// A key behind all rows.
 const BEHIND_ALL: &[u8] = b"\xff\xff\xff";
 /// How often a node checks for a gap.
@@ -92,7 +94,7 @@ impl Wanted {
 pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
     if gap(&core.store).await?.is_none() {
         let since = core.store.read(|replica, _| replica.0.now());
-        let row = (GAP.to_vec(), since.0.to_be_bytes().to_vec());
+        let row = (MARKER.to_vec(), since.0.to_be_bytes().to_vec());
         core.store.history_import(vec![row]).await?;
     }
     Ok(())
@@ -100,12 +102,12 @@ pub(crate) async fn expect_gap(core: &Core) -> Result<(), StoreError> {
 
 /// When the gap begins, if there is one.
 pub(crate) async fn gap(store: &StoreHandle<Replica>) -> Result<Option<ClusterTime>, StoreError> {
-    // The key is the only one that begins with its first bytes.
-    let page = read(store, GAP[..2].to_vec(), 1).await?;
-    let found = page.into_iter().find(|(key, _)| key == GAP);
+    // The two markers are the only keys that begin with these bytes.
+    let page = read(store, MARKER[..2].to_vec(), 2).await?;
+    let found = page.into_iter().filter(|(key, _)| key.starts_with(MARKER));
     // An unreadable value still marks a gap, with an unknown start.
     let since = |value: Vec<u8>| value.try_into().map_or(0, u64::from_be_bytes);
-    Ok(found.map(|(_, value)| ClusterTime(since(value))))
+    Ok(found.map(|(_, value)| ClusterTime(since(value))).min())
 }
 
 async fn read(
@@ -156,7 +158,7 @@ pub(crate) async fn page(
         }
         for (key, value) in rows {
             reply.last = key.clone().into();
-            if key != GAP && skipped.may_lack(&key, &value) {
+            if !key.starts_with(MARKER) && skipped.may_lack(&key, &value) {
                 bytes += key.len() + value.len();
                 reply.rows.push(wire::HistoryRow { key: key.into(), value: value.into() });
             }
@@ -220,7 +222,7 @@ async fn fill(core: &Core, kept_for: Millis) -> Result<Filled, StoreError> {
     if *still != installed || !is_whole && answered < others.len() {
         return Ok(Filled::NotYet);
     }
-    core.store.history_remove(GAP.to_vec(), [GAP, &[0]].concat()).await?;
+    core.store.history_remove(MARKER.to_vec(), [MARKER, &[u8::MAX]].concat()).await?;
     if is_whole {
         tracing::info!(
             "the history is whole: the events and ended contacts that the snapshot skipped have arrived"

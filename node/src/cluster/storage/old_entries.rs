@@ -9,7 +9,6 @@ use std::{
 };
 
 use memchr::memmem;
-use openraft::type_config::async_runtime::watch::WatchReceiver;
 use tandem_cluster::{
     alone::Merged,
     history::erasure::{Erasure, Round},
@@ -19,14 +18,11 @@ use tandem_raft_store::{Row, StoreError, rewriting::KeySpan};
 use tandem_routing::name::CallerNumber;
 use tokio::time::Instant;
 
-use super::{
-    read_aside,
-    snapshots::{Metrics, index, is_needed_before},
-};
+use super::{read_aside, snapshots::cut_log};
 use crate::cluster::consensus::Core;
 
-/// How long one look waits for Raft. A large snapshot is awaited over several looks.
-const WAIT: Duration = Duration::from_secs(1);
+/// The longest cut that the pause is measured by.
+const CUT_MAX: Duration = Duration::from_secs(20);
 /// The pause after a cut, in multiples of the time that it took. So a stream of erasures shares few snapshots.
 const PAUSE_FACTOR: u32 = 10;
 /// To search a file for more spellings takes longer than to rewrite it.
@@ -117,14 +113,14 @@ impl OldEntries {
         self.rewrite_history(core).await?;
         let began = *self.began.get_or_insert_with(Instant::now);
         let last = self.waiting.values().copied().max().unwrap_or(first);
-        let Some(purged) = purge(core, first, last).await else { return Ok(Vec::new()) };
+        let Some(purged) = cut_log(core, first, last).await else { return Ok(Vec::new()) };
         if core.store.has_long_reader()? {
             return Ok(Vec::new());
         }
         core.store.settle().await?;
         let is_done = read_aside(&core.store, |store| store.rewrite_log_and_state()).await?;
         self.began = None;
-        self.next = Some(Instant::now() + began.elapsed().min(20 * WAIT) * PAUSE_FACTOR);
+        self.next = Some(Instant::now() + began.elapsed().min(CUT_MAX) * PAUSE_FACTOR);
         self.may_skip_pause = !has_second_round;
         if !is_done {
             return Ok(Vec::new());
@@ -135,23 +131,4 @@ impl OldEntries {
             .map(|(erasure, _)| erasure)
             .collect())
     }
-}
-
-/// Cuts the log behind `first` at least, and behind `last` at most. `None`: that is not done yet.
-async fn purge(core: &Core, first: u64, last: u64) -> Option<u64> {
-    let until = async |is_reached: &(dyn Fn(&Metrics) -> bool + Sync)| {
-        core.raft.wait(Some(WAIT)).metrics(is_reached, "the log of an erasure").await.ok()
-    };
-    // A member that catches up must not be sent one snapshot after the other.
-    if is_needed_before(core, first) {
-        return None;
-    }
-    if index(&core.raft.metrics().borrow_watched().snapshot) < first {
-        core.raft.trigger().snapshot().await.ok()?;
-    }
-    let built = until(&|metrics| index(&metrics.snapshot) >= first).await?;
-    let through = last.min(index(&built.snapshot));
-    let through = if is_needed_before(core, through) { first } else { through };
-    core.raft.trigger().purge_log(through).await.ok()?;
-    until(&|metrics| index(&metrics.purged) >= through).await.map(|_| through)
 }

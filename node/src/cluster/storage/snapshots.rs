@@ -26,6 +26,9 @@ const ROWS_PER_ENTRY: u64 = 5;
 /// How long a new node waits for its snapshot. After that it is sent what exists.
 const COPY_WITHIN: Duration = Duration::from_secs(20);
 
+/// How long one try to cut the log waits for Raft. A large snapshot is awaited over several tries.
+const CUT_WAIT: Duration = Duration::from_secs(1);
+
 /// Builds a snapshot whenever one is due; ends with the store.
 pub(crate) async fn keep(core: Arc<Core>) {
     let mut checks = ticks::every(CHECK_EVERY);
@@ -81,7 +84,26 @@ pub(crate) async fn prepare_copy(core: &Core) {
     }
 }
 
-pub(super) type Metrics = openraft::RaftMetrics<tandem_raft_store::TypeConfig>;
+/// Cuts the log behind `first` at least, and behind `last` at most. `None`: that is not done yet.
+pub(crate) async fn cut_log(core: &Core, first: u64, last: u64) -> Option<u64> {
+    let until = async |is_reached: &(dyn Fn(&Metrics) -> bool + Sync)| {
+        core.raft.wait(Some(CUT_WAIT)).metrics(is_reached, "a cut of the log").await.ok()
+    };
+    // A member that catches up must not be sent one snapshot after the other.
+    if is_needed_before(core, first) {
+        return None;
+    }
+    if index(&core.raft.metrics().borrow_watched().snapshot) < first {
+        core.raft.trigger().snapshot().await.ok()?;
+    }
+    let built = until(&|metrics| index(&metrics.snapshot) >= first).await?;
+    let through = last.min(index(&built.snapshot));
+    let through = if is_needed_before(core, through) { first } else { through };
+    core.raft.trigger().purge_log(through).await.ok()?;
+    until(&|metrics| index(&metrics.purged) >= through).await.map(|_| through)
+}
+
+type Metrics = openraft::RaftMetrics<tandem_raft_store::TypeConfig>;
 
 /// The log begins with 0.
 pub(super) fn index(id: &Option<tandem_raft_store::LogId>) -> u64 {
@@ -105,7 +127,7 @@ fn needs_the_log(core: &Core, applied: u64) -> bool {
 }
 
 /// The same for the entries before this one.
-pub(super) fn is_needed_before(core: &Core, kept_from: u64) -> bool {
+fn is_needed_before(core: &Core, kept_from: u64) -> bool {
     let matched = {
         let metrics = core.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -32,10 +32,8 @@ pub(crate) async fn keep(
         let owner = Owner { node: core.member.node, epoch: registration.epoch };
         let is_told = core.store.read(|replica, _| {
             let machine = &replica.0;
-            // During an upgrade, wait until all members know the command.
-            machine.outbound_trunk(owner) == trunk.as_ref()
-                || machine.header().machine_version < command.since()
-                || !machine.is_current_epoch(owner)
+
+            machine.outbound_trunk(owner) == trunk.as_ref() || !machine.is_current_epoch(owner)
         });
         if is_told {
             continue;

@@ -4,6 +4,7 @@ use std::{convert::Infallible, path::Path, sync::Arc, time::Duration};
 
 use tandem_cluster::{
     alone::LastStop,
+    alone::MergeCommand,
     calls::leg::{Endpoint, Transport},
     command::{Command, RegisterNode, Rejection, Reply},
     ids::{BootId, Epoch},
@@ -11,7 +12,6 @@ use tandem_cluster::{
     node::{NodeState, RelayRecord, SipEndpoint},
 };
 use tandem_common::journal;
-use tandem_routing::versions::ENCRYPTION_SINCE;
 use tokio::sync::watch;
 
 use super::renewal;
@@ -204,7 +204,7 @@ async fn register(core: &Core, config: &Config) -> Result<(Registration, Registe
         // What a node may say of itself depends on the machine version, which a newcomer knows only now.
         let register = register_command(core, config, boot, upgrade::supports(core, config).await);
         let command = if core.alone.is_serving() {
-            core.store.read(|replica, _| replica.0.registration_alone(register.clone()))
+            MergeCommand::Register(Box::new(register.clone())).into()
         } else {
             Command::RegisterNode(register.clone())
         };
@@ -257,14 +257,11 @@ fn register_command(core: &Core, config: &Config, boot: BootId, supports: u16) -
         |at: &std::net::SocketAddr| Endpoint { address: at.ip().to_string(), port: at.port() };
     // Other nodes put the first address into the Via of a CANCEL, so it must be the one of our Via.
     let sip = &config.sip;
-    let mut sockets = vec![
+    let sockets = [
         (Transport::Udp, sip.public_udp, &sip.udp),
         (Transport::Tcp, sip.public_tcp, &sip.tcp),
+        (Transport::Tls, sip.public_tls, &sip.tls),
     ];
-    // Nodes of earlier releases could not read it. The next start names it.
-    if core.store.read(|replica, _| replica.0.header().machine_version) >= ENCRYPTION_SINCE {
-        sockets.push((Transport::Tls, sip.public_tls, &sip.tls));
-    }
     let sip = sockets.into_iter().flat_map(|(transport, public, own)| {
         let all = public.into_iter().chain(own.iter().copied().skip(public.iter().len()));
         all.map(move |at| SipEndpoint { transport, at: endpoint(&at) })

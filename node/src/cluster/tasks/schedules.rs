@@ -91,7 +91,10 @@ async fn turn(core: &Core, schedule: &Schedule) -> Result<(), String> {
         .to_owned();
     let origin = Origin { author, call, source: String::new(), utc: core.utc() };
     let command = ScheduleCommand::Turn { name: schedule.name.clone(), from: schedule.phase };
-    match core.propose(core.attribute(origin, command.into()), PROPOSE_WITHIN).await {
+    match core
+        .propose(tandem_cluster::command::Command::from(command).by(origin), PROPOSE_WITHIN)
+        .await
+    {
         Ok(Err(rejection)) => Err(rejection.to_string()),
         // Without a majority the turn stays due, for this leader or the next.
         Ok(Ok(_)) | Err(_) => Ok(()),

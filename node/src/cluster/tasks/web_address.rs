@@ -4,7 +4,6 @@
 use std::{sync::Arc, time::Duration};
 
 use tandem_cluster::access::AccessCommand;
-use tandem_routing::versions::ACCESS_SINCE;
 
 use crate::{cluster::consensus::Core, ticks};
 
@@ -20,17 +19,15 @@ pub(crate) async fn keep(core: Arc<Core>, url: Option<String>) {
         if !core.lease.is_held() {
             continue;
         }
-        let (is_told, version) = core.store.read(|replica, _| {
+        let is_told = core.store.read(|replica, _| {
             let own = replica.0.web_addresses().find(|row| row.node == core.member.node);
-            (own.map(|row| &row.url) == url.as_ref(), replica.0.header().machine_version)
+            own.map(|row| &row.url) == url.as_ref()
         });
         if is_told {
             return;
         }
-        if version >= ACCESS_SINCE {
-            let outcome =
-                core.propose(AccessCommand::SetWebAddress(url.clone()).into(), TELL_WITHIN).await;
-            tracing::debug!(?outcome, "the cluster was told this node's web address");
-        }
+        let outcome =
+            core.propose(AccessCommand::SetWebAddress(url.clone()).into(), TELL_WITHIN).await;
+        tracing::debug!(?outcome, "the cluster was told this node's web address");
     }
 }

@@ -3,6 +3,7 @@
 //! A held node tells the log that it supports only the version in force, so no leader raises it. The hold cannot be in the
 //! log, which the old program must still read. It is a marker at each node, and held nodes pass it on.
 
+pub(crate) mod lift;
 mod marker;
 
 use std::{io, path::Path, sync::Arc, time::Duration};

@@ -12,7 +12,7 @@ use tandem_routing::{
     command::Event,
     entity::{Contact, ContactState, EndReason, QueueInterval},
     ids::{ContactId, OfferNumber},
-    versions::{MERGED_FEATURES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 /// What the history does not say of a contact.
@@ -30,12 +30,9 @@ pub struct Figures {
     /// both has left the cluster's queue without a record.
     queued_uncontested: BTreeSet<ContactId>,
     unqueued_alone: BTreeSet<ContactId>,
-    queued_alone: BTreeSet<ContactId>,
     /// The cluster's contests before its last entry.
     contested_before: BTreeSet<ContactId>,
-    /// Calls that were contested under a machine version whose merge may be off by one for a consultation, for such a
-    /// wait, or for a second end.
-    contested_of_old: BTreeSet<ContactId>,
+
     /// Calls that a merge has brought back after the cluster had counted their end. Their second end must not count.
     ended_before: BTreeSet<ContactId>,
     /// Callers who have asked late for a callback, and are being called.
@@ -74,9 +71,6 @@ impl Figures {
                 self.inherited.insert(noted.offer);
             }
         }
-        if machine.header().machine_version < MERGED_FEATURES_SINCE {
-            self.contested_of_old.extend(machine.contests().iter().map(|row| row.contact));
-        }
         let is_queued =
             |id: &ContactId| machine.queue().contacts().get(id).is_some_and(|row| !row.is_placed());
         if machine.is_alone() {
@@ -100,10 +94,9 @@ impl Figures {
                 Event::ContactConnected { contact, .. } if !machine.is_alone() => {
                     self.reached_late += u32::from(self.calling_late.remove(contact));
                 }
-                Event::ContactEnqueued(contact) if machine.is_alone() => {
-                    _ = self.queued_alone.insert(*contact)
-                }
-                Event::ContactEnqueued(contact) if self.began_in_queue(machine, *contact) => {
+                Event::ContactEnqueued(contact)
+                    if !machine.is_alone() && self.began_in_queue(machine, *contact) =>
+                {
                     _ = self.queued_uncontested.insert(*contact)
                 }
                 Event::ContactPlaced(contact) => _ = self.placed.insert(*contact),
@@ -170,41 +163,23 @@ impl Figures {
         }
         offered_min = offered_min.saturating_sub(uncounted_max);
         let abandoned = sums.abandoned.clamp(abandoned.saturating_sub(uncounted_max), abandoned);
-        let mut seen = BTreeSet::new();
-        let ended_twice = ended.iter().map(|row| &row.contact.id).filter(|id| !seen.insert(**id));
-        let queued_twice = self.queued_alone.intersection(&self.queued_uncontested);
-        let at_risk = self
-            .consultations
-            .values()
-            .chain(&self.unqueued_alone)
-            .chain(queued_twice)
-            .chain(ended_twice);
-        let missed_max = at_risk.filter(|call| self.contested_of_old.contains(call)).count() as u32;
-        // Such a merge also drops the figures of a wait that only the cluster has had, and leaves its record.
-        let dropped_max = self.unqueued_alone.intersection(&self.contested_of_old).count() as u32;
         let left = sums.abandoned + sums.ended_waiting + sums.turned_away + sums.overflowed_out;
         let left = left.saturating_sub(self.reached_late);
         let left_min = left_waiting + sums.overflowed_in;
         let rules = [
-            ("offered", sums.offered, sums.offered.clamp(offered_min, offered_max), missed_max),
-            ("abandoned", sums.abandoned, abandoned, dropped_max),
+            ("offered", sums.offered, sums.offered.clamp(offered_min, offered_max)),
+            ("abandoned", sums.abandoned, abandoned),
             (
                 "having left a line",
                 left,
                 left.clamp(left_min.saturating_sub(uncounted_max), left_min + unrecorded_max),
-                dropped_max,
             ),
-            ("over", sums.handled + left, sums.offered + sums.overflowed_in, missed_max),
-            (
-                "answered",
-                sums.answered + sums.called_back,
-                sums.handled + sums.requeued,
-                missed_max,
-            ),
+            ("over", sums.handled + left, sums.offered + sums.overflowed_in),
+            ("answered", sums.answered + sums.called_back, sums.handled + sums.requeued),
         ];
-        let broken = rules.into_iter().filter(|(_, is, due, slack)| is.abs_diff(*due) > *slack);
+        let broken = rules.into_iter().filter(|(_, is, due)| is != due);
         broken
-            .map(|(what, is, due, _)| {
+            .map(|(what, is, due)| {
                 format!("I2: the figures count {is} as {what}, and not {due}: {sums:?}")
             })
             .collect()

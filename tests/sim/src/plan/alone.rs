@@ -61,7 +61,6 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
 
 /// Cuts sites off during stretches of a plan. `density` is about the number of its steps for each plain one.
 pub(super) fn cut_off(mut plan: Plan, chance: &mut Chance, density: usize) -> Plan {
-    plan.features.need_last_release();
     plan.features.serve_alone =
         (1..=NODES).filter(|node| *node == 1 || chance.per_mille(700)).collect();
     let cuts_relays = chance.per_mille(700);

@@ -39,7 +39,6 @@ pub(super) fn add_to(plan: Plan) -> Plan {
 
 pub(super) fn join(plan: &mut Plan) {
     let mut chance = Chance::new(plan.seed.rotate_left(47));
-    plan.features.need_last_release();
     plan.features.browsers = true;
     let users: Vec<&str> =
         AGENTS[..plan.features.agents].iter().chain(&VISITORS).copied().collect();

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use tandem_callcontrol::dialling::ranges_due;
 use tandem_cluster::{calls::conversation::Target, outgoing::OutgoingCommand};
-use tandem_routing::{name::CallerNumber, settings::Kind, versions::NUMBER_PLANS_SINCE};
+use tandem_routing::{name::CallerNumber, settings::Kind};
 
 use super::{
     AGENTS, Action, NODES, Plan, Step,
@@ -49,7 +49,7 @@ pub(super) fn build(world: &mut World, has_register: bool) {
     if let Some(ranges) = ranges_due(&world.log.machine) {
         world.command(ranges).expect("the log takes the ranges");
     }
-    let bar = if has_register && world.log.machine.header().machine_version >= NUMBER_PLANS_SINCE {
+    let bar = if has_register {
         world.load_register("national", &[BARRED_NUMBER]);
         r#""do_not_call_lists": ["national"]"#.to_owned()
     } else {

@@ -74,7 +74,6 @@ pub(super) fn equip(plan: &mut Plan) {
     (plan.features.agents, plan.features.conversations) = (AGENTS.len(), true);
     // With more callers than that, no colleague would be free.
     plan.features.callers = plan.features.callers.min(3);
-    plan.features.need_last_release();
     let names_others =
         |step: &Step| step.action.people().iter().any(|who| super::CALLERS[3..].contains(who));
     plan.steps.retain(|step| !names_others(step));

@@ -11,7 +11,6 @@ pub const FIRST_SEED: u64 = 400_000_000_000;
 pub(super) fn add_to(plan: Plan) -> Plan {
     let mut plan = if plan.seed.is_multiple_of(3) { conversations::add_to(plan) } else { plan };
     plan.features.encrypted = true;
-    plan.features.need_last_release();
     plan
 }
 

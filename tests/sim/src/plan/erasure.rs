@@ -25,7 +25,6 @@ pub enum Deed {
 }
 
 pub(super) fn join(plan: &mut Plan, chance: &mut Chance) {
-    plan.features.need_last_release();
     plan.features.erasure = true;
     for step in std::mem::take(&mut plan.steps) {
         plan.steps.push(step);

@@ -34,7 +34,6 @@ fn join(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
         Feature::Conference => parties::join(plan, chance),
         Feature::Briefing => {
             plan.features.briefing = true;
-            plan.features.need_last_release();
         }
         Feature::Campaign => campaigns::join(plan, campaigns::DEEDS_AMONG_OTHERS_PER_MILLE),
         Feature::Form => forms::join(plan),

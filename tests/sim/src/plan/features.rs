@@ -28,9 +28,7 @@ pub struct Features {
     /// The cluster was founded by the release before this one, and its machine version rises after so long, in ms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgraded_after: Option<u64>,
-    /// It was founded under this machine version of an earlier release instead.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub upgraded_from: Option<u16>,
+
     /// Agents have numbers and passwords, and there is an outside party.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub conversations: bool,
@@ -91,17 +89,9 @@ pub struct Features {
 }
 
 impl Features {
-    /// Drops an upgrade from a release before the last, for a plan with features that such a release may lack.
-    pub(super) fn need_last_release(&mut self) {
-        if self.upgraded_from.take().is_some() {
-            self.upgraded_after = None;
-        }
-    }
-
     /// For the ranges whose feature was newer than the last release. Their seeds keep their plans.
     pub(super) const fn drop_upgrade(&mut self) {
         self.upgraded_after = None;
-        self.upgraded_from = None;
     }
 }
 

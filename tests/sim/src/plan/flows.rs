@@ -170,7 +170,6 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
     let mut plan = if plan.seed.is_multiple_of(3) { conversations::add_to(plan) } else { plan };
     let mut chance = Chance::new(plan.seed.rotate_left(17));
     plan.features.flows = true;
-    plan.features.need_last_release();
     let (callers, is_maintained) = (&CALLERS[..plan.features.callers], chance.per_mille(300));
     let first = (1..=NODES).zip(callers).map(|(node, who)| Step {
         after: 300,

@@ -50,7 +50,6 @@ pub(super) fn add_to(mut plan: Plan) -> Plan {
 
 pub(super) fn join(plan: &mut Plan) {
     let mut chance = Chance::new(plan.seed.rotate_left(23));
-    plan.features.need_last_release();
     plan.features.forms = true;
     for step in std::mem::take(&mut plan.steps) {
         plan.steps.push(step);

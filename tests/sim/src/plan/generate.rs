@@ -1,7 +1,5 @@
 //! A plan from a seed.
 
-use tandem_routing::versions::RELEASED;
-
 use super::{
     AGENTS, Action, CALLERS, Features, NODES, Plan, Step,
     action::{Manner, SiteIs},
@@ -71,10 +69,6 @@ pub(super) fn plan(seed: u64) -> Plan {
         features.keep_conversations_ms =
             chance.per_mille(400).then(|| chance.between(2, 60) * 1_000);
         features.carriers_know_one_site = chance.per_mille(300);
-    } else if seed.is_multiple_of(2) {
-        // Only an upgrade from these converts rows, or lets queues inherit a setting.
-        let earlier = &RELEASED[..RELEASED.len() - 1];
-        features.upgraded_from = Some(earlier[index(seed / 2 % earlier.len() as u64)]);
     }
     if chance.per_mille(300) {
         // Long enough for its caller to get music, and too short for the call to be given up.
@@ -139,7 +133,6 @@ fn features(chance: &mut Chance) -> Features {
         agents: index(chance.between(1, AGENTS.len() as u64)),
         callers: index(chance.between(2, CALLERS.len() as u64)),
         upgraded_after: None,
-        upgraded_from: None,
         conversations: false,
         flows: false,
         behind_nat: false,

@@ -281,14 +281,7 @@ pub(super) fn perform(world: &mut World, which: u64, deed: Deed, node: Option<u6
         Deed::AskForHelp => (AgentRequest::AskForHelp, Some("*6")),
         Deed::Collect => (AgentRequest::Collect(name(COLLECT_FLOW)), None),
         Deed::Decline => return decline(world),
-        // Until the upgrade is over, a merge must do what it did in 0.3.0, and that hung such a supervisor up.
-        Deed::Supervise { ask: SupervisorRequest::TakeOver, .. }
-            if !world.log.machine.standbys().is_empty()
-                && world.log.machine.header().machine_version
-                    < tandem_routing::versions::MERGED_COURSE_SINCE =>
-        {
-            return None;
-        }
+
         Deed::Supervise { agent, ask } => {
             return supervise(world, talk?, AGENTS.get(agent)?, ask, node);
         }

@@ -193,10 +193,7 @@ fn report(seed: u64, world: &World) -> Report {
 /// The world of a plan: built while nothing fails.
 fn build(seed: u64, features: &Features) -> World {
     let mut world = match features.upgraded_after {
-        Some(after) => {
-            let version = features.upgraded_from.unwrap_or(tandem_routing::versions::LAST_RELEASED);
-            World::founded(seed, Net::clean(), version, after)
-        }
+        Some(after) => World::founded(seed, Net::clean(), tandem_routing::versions::FLOOR, after),
         None => World::new(seed, Net::clean()),
     }
     .with_queue();

@@ -48,11 +48,9 @@ pub(super) fn with_features(mut plan: Plan, drawn: &[Feature], chance: &mut Chan
         plan = alone::cut_off(plan, chance, density);
     }
     if drawn.contains(&Feature::Upgrade) {
-        // From the last release, unless the plain plan has an earlier one that no feature has ruled out.
         plan.features.upgraded_after.get_or_insert(chance.below(UPGRADED_WITHIN_MS));
     } else {
         plan.features.upgraded_after = None;
-        plan.features.upgraded_from = None;
     }
     if drawn.contains(&Feature::OneWayCut) {
         cut_one_way(&mut plan, chance);
@@ -76,11 +74,9 @@ fn prepare(feature: Feature, plan: &mut Plan, chance: &mut Chance) {
         Feature::Flow => {
             plan.features.flows = true;
             plan.features.stores_voicemail = chance.per_mille(500);
-            plan.features.need_last_release();
         }
         Feature::Encryption => {
             plan.features.encrypted = true;
-            plan.features.need_last_release();
         }
         Feature::Transfer => conversations::equip(plan),
         Feature::Trunk => {

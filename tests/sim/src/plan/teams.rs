@@ -56,7 +56,6 @@ pub(super) fn add_to(plan: Plan) -> Plan {
 
 pub(super) fn join(plan: &mut Plan) {
     let mut chance = Chance::new(plan.seed.rotate_left(41));
-    plan.features.need_last_release();
     plan.features.teams = true;
     for step in std::mem::take(&mut plan.steps) {
         plan.steps.push(step);

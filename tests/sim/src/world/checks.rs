@@ -44,7 +44,6 @@ use tandem_cluster::{
 use tandem_routing::{
     command::Event,
     entity::{ContactState, DeviceState},
-    versions::{CONVERSATIONS_SINCE, REACH_SINCE},
 };
 use tandem_sip::transaction::Transmit;
 
@@ -101,8 +100,7 @@ pub struct Checks {
     /// First outcome of each command.
     outcomes: BTreeMap<(NodeId, Epoch, u64), Outcome>,
     pub consulting: Consulting,
-    /// The agents' legs that have stood since a machine version which noted no holds.
-    old_calls: BTreeSet<LegId>,
+
     /// The Call-ID of each caller's leg that the log has had.
     pub admitted: BTreeMap<LegId, String>,
     /// Largest numbers that left for a leg: CSeq, SDP version.
@@ -275,13 +273,9 @@ pub fn after_apply(world: &mut World, events: &[Event]) {
             wrong.push(format!("S2: {} has a new owner and no higher epoch", leg.id));
         }
     }
-    let (machine, old_calls) = (&world.log.machine, &mut world.checks.old_calls);
+    let machine = &world.log.machine;
     wrong.extend(talks_twice(machine));
-    if machine.header().machine_version < CONVERSATIONS_SINCE {
-        old_calls.extend(talking(machine).map(|(_, leg)| leg));
-    }
-    old_calls.retain(|leg| machine.legs().contains(leg));
-    wrong.extend(conversations::after_entry(machine, old_calls.is_empty()));
+    wrong.extend(conversations::after_entry(machine));
     wrong.extend(world.checks.oversight.after_entry(world.now, machine));
     wrong.extend(world.checks.rules.after_entry(machine, events));
     wrong.extend(world.checks.calling.after_entry(machine));
@@ -543,9 +537,6 @@ pub fn assert_talks(world: &World) {
 #[must_use]
 pub fn failed_phones(world: &World) -> Vec<String> {
     let machine = &world.log.machine;
-    if machine.header().machine_version < REACH_SINCE {
-        return Vec::new();
-    }
     let failed = machine.queue().agents_waiting_for_phone();
     let registered = failed.filter(|agent| agent.device == DeviceState::Registered);
     registered.map(|agent| format!("{}'s phone counts as failed", agent.name)).collect()

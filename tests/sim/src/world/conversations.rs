@@ -124,8 +124,8 @@ fn heard(
     names.iter().filter(|(one, other)| names.contains(&(*other, *one))).copied().collect()
 }
 
-/// What holds after every entry of the log. Holds are judged only if no older machine version has run.
-pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
+/// What holds after every entry of the log.
+pub fn after_entry(machine: &Machine) -> Vec<String> {
     let mut wrong = Vec::new();
     let calls = calls(machine);
     for (id, call) in &calls {
@@ -150,7 +150,7 @@ pub fn after_entry(machine: &Machine, judges_holds: bool) -> Vec<String> {
                 || call.thirds.iter().chain(&call.guests).any(|leg| holds(leg))
                 || is_briefed(machine, *id)
                 || is_apart(machine, *id);
-            if judges_holds && !hears && contact.on_hold.is_none() {
+            if !hears && contact.on_hold.is_none() {
                 wrong.push(format!(
                     "hold: the caller of {id} hears nobody and is not listed as on hold"
                 ));

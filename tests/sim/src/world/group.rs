@@ -360,7 +360,8 @@ impl World {
         if let Some(running) = self.node_mut(node).process.as_mut() {
             running.registering = Some(command.clone());
             if let (Some(_), Some(register)) = (&running.lone, command.registration()) {
-                command = running.replica.machine.registration_alone(register.clone());
+                command = tandem_cluster::alone::MergeCommand::Register(Box::new(register.clone()))
+                    .into();
             }
         }
         self.wait_for(node, process, Asker::Shell, Log::first(node, command), 2_000);

@@ -29,7 +29,6 @@ use tandem_flow::trail::Mark;
 use tandem_routing::{
     entity::{Channel, ContactState, NotReadyReason, WorkState},
     time::ClusterTime,
-    versions::{MERGED_COURSE_SINCE, MOVED_CALLS_SINCE},
 };
 
 use super::{
@@ -166,8 +165,7 @@ impl Judge {
                 // Calls between agents are never recorded.
                 && machine.outgoing().get(&id).is_none_or(|row| row.about.kind != CallKind::Internal);
             let side = machine.stint().map(|stint| stint.id);
-            if has_declined(machine, id) && machine.header().machine_version >= MERGED_COURSE_SINCE
-            {
+            if has_declined(machine, id) {
                 self.declined.insert((id, side));
             }
             let may_have_declined = self.declined.iter().any(|(call, _)| *call == id);
@@ -363,10 +361,7 @@ fn in_a_pause(
         // The other side of a cut may record an agent who is not in this side's conversation, until just after the merge.
         let is_named = running(machine, *contact)
             .is_some_and(|row| row.relays.iter().any(|(relay, _)| *relay == own.relay.record.id));
-        if !is_this_sides && !is_named && machine.header().machine_version < MOVED_CALLS_SINCE {
-            // The older rules do not end the audio of a relay that the caller has left before the recording began.
-            return None;
-        }
+
         let is_party = |from: &Place<'_>| {
             is_this_sides && is_named
                 || machine.legs().get(&from.leg()).is_some_and(|leg| leg.phase == LegPhase::Active)

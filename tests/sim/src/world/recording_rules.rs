@@ -17,10 +17,7 @@ use tandem_cluster::{
     machine::Machine,
 };
 use tandem_routing::{
-    command::Event,
-    entity::ContactState,
-    time::ClusterTime,
-    versions::{RECORDING_RULES_SINCE, SAFE_DEFAULTS_SINCE},
+    command::Event, entity::ContactState, time::ClusterTime, versions::SAFE_DEFAULTS_SINCE,
 };
 
 use super::{
@@ -141,9 +138,7 @@ impl Judge {
 
     fn pauses(&mut self, machine: &Machine) -> Vec<String> {
         // The two sides of a cut may give a caller different agents.
-        if machine.header().machine_version < RECORDING_RULES_SINCE
-            || !machine.standbys().is_empty()
-        {
+        if !machine.standbys().is_empty() {
             return Vec::new();
         }
         let has_outlasted = |(call, since)| {

@@ -11,6 +11,7 @@ mod expiring;
 mod figures;
 mod help;
 mod inheriting;
+mod lifting;
 mod merging;
 mod neighbours;
 mod office;

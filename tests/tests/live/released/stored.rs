@@ -8,6 +8,7 @@ use tandem_node::{
     cluster::replica::Replica,
 };
 use tandem_raft_store::StoppedStore;
+use tandem_routing::versions::FLOOR;
 use tempfile::TempDir;
 
 use super::{
@@ -52,11 +53,41 @@ const EMPTY: [&str; 25] = [
     "PartialRefusal",
 ];
 
-/// `cluster inspect` finds what the released program found, its digest included, and each table has as many rows.
+/// The lift writes inherited settings, and the floor's rules keep these other rows for the entries of a tail.
+const GROWN_BY_LIFT: [&str; 7] = [
+    "Extras",
+    "OpenQuarter",
+    "SiteInterval",
+    "AgentInterval",
+    "BreakInterval",
+    "Downtime",
+    "ContestOrigin",
+];
+
+/// `cluster inspect` finds what the released program found, and each table has as many rows.
+///
+/// Data from below the floor has had its digest checked before the lift. After it, the digest is another.
 fn holds(dir: &Path, written: &Value) {
     let place = dir.to_str().unwrap();
-    assert_eq!(differences(place, &written["inspect"], &inspect(&programs(), dir)), [""; 0]);
-    assert_eq!(serde_json::to_value(tables(dir)).unwrap(), written["tables"], "{place}");
+    let (mut expected, found) = (written["inspect"].clone(), inspect(&programs(), dir));
+    let mut counts = serde_json::to_value(tables(dir)).unwrap();
+    if expected["center"]["machine_version"] != FLOOR {
+        expected["center"]["machine_version"] = FLOOR.into();
+        expected["center"]["digest"] = found["center"]["digest"].clone();
+        for (_, number) in table_numbers().filter(|(table, _)| GROWN_BY_LIFT.contains(table)) {
+            let before = &written["tables"][number.to_string()];
+            let after = counts.as_object_mut().unwrap().remove(&number.to_string());
+            assert!(
+                after.and_then(|count| count.as_u64()) >= before.as_u64(),
+                "table {number} of {place}"
+            );
+            if !before.is_null() {
+                counts[number.to_string()] = before.clone();
+            }
+        }
+    }
+    assert_eq!(differences(place, &expected, &found), [""; 0]);
+    assert_eq!(counts, written["tables"], "{place}");
 }
 
 /// The exported files are read, and ask for no change of the configuration in the backup.

@@ -13,11 +13,10 @@ use tandem_routing::{
     entity::ContactState,
     name::CallerNumber,
     settings::{Kind, Value},
-    versions::MACHINE_VERSION,
 };
 
 use super::{A, B, CALLER, Call, PASSWORD, Play, Sent, USER, at, is_authorized, list, sdp};
-use crate::world::{World, center::NUMBER, net::Net};
+use crate::world::center::NUMBER;
 
 const C: &str = "203.0.113.3:5060";
 const CHALLENGE: (&str, &str) =
@@ -280,27 +279,6 @@ fn a_trunk_of_the_settings_needs_pass_private() {
         play.world.command(ClusterCommand::SetOutboundTrunk { trunk: Some(trunk) }).unwrap();
         let (_, invite) = consult_about_a_withheld_caller(&mut play);
         assert_eq!(format!("{invite:?}").contains(CALLER), passes);
-    }
-}
-
-// Goal: a trusted trunk of release 0.2.0 gets a withheld caller's identity as it did then, until machine version 30 asks
-// for a written `pass_private`.
-#[test]
-fn an_inherited_trunk_passes_identities_until_version_30() {
-    for (identity, to, passes) in [
-        ("trusted", 6, true),
-        ("trusted", 29, true),
-        ("trusted", MACHINE_VERSION, false),
-        ("untrusted", 6, false),
-        ("untrusted", 29, false),
-    ] {
-        let mut play = Play::of(World::founded(7, Net::clean(), 6, u64::MAX).with_queue());
-        let trunk =
-            [("hosts", list(&[A])), ("outbound", Value::Flag(true)), ("identity", identity.into())];
-        play.set(Kind::Trunk, "a", &trunk);
-        play.world.command(ClusterCommand::RaiseMachineVersion { to }).unwrap();
-        let (_, invite) = consult_about_a_withheld_caller(&mut play);
-        assert_eq!(format!("{invite:?}").contains(CALLER), passes, "version {to}");
     }
 }
 

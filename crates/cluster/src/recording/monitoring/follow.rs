@@ -5,7 +5,7 @@ use tandem_routing::{
     digest::row_hash,
     entity::{Channel, Colleague, Contact, ContactState, Queue, contact_bytes},
     settings::{Recorded, RecordingRules},
-    versions::{RECORDING_RULES_SINCE, SAFE_DEFAULTS_SINCE},
+    versions::SAFE_DEFAULTS_SINCE,
 };
 
 use super::{CallMonitoring, Consent, RecordingState};
@@ -118,8 +118,7 @@ impl Machine {
     /// True when the quota has kept an earlier talk from being recorded, and that must not decide this one.
     fn tries_recording_again(&self, id: ContactId, rules: &RecordingRules) -> bool {
         let Some(row) = self.monitorings.get(&id) else { return false };
-        self.header().machine_version >= RECORDING_RULES_SINCE
-            && row.consent != Consent::Declined
+        row.consent != Consent::Declined
             && !self.recordings.contains(&id)
             && (rules.is_required || self.obstacle_to_recording(row.tenant) != Some(Missed::Quota))
     }

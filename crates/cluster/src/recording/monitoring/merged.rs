@@ -1,7 +1,5 @@
 //! What a merge keeps of a recording from the account that it drops.
 
-use tandem_routing::versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE};
-
 use super::{CallMonitoring, Consent, RecordingState};
 use crate::{ids::ContactId, machine::Machine, recording::Recording};
 
@@ -11,12 +9,10 @@ impl Machine {
     pub(crate) fn keep_recording(&mut self, recording: Recording) {
         let id = recording.about.contact;
         let keep_days = recording.about.keep_days;
-        if self.header().machine_version >= RECORDING_RULES_SINCE
-            && self.recordings.get(&id).is_some_and(|row| row.about.keep_days < keep_days)
-        {
+        if self.recordings.get(&id).is_some_and(|row| row.about.keep_days < keep_days) {
             self.recordings.update(&id, |row| row.about.keep_days = keep_days);
         }
-        if self.header().machine_version < MERGED_COURSE_SINCE || self.recordings.contains(&id) {
+        if self.recordings.contains(&id) {
             return;
         }
         self.recordings.insert(recording);

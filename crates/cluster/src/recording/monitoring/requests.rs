@@ -1,10 +1,6 @@
 //! What an agent asks about their call's recording, and their call for help.
 
-use tandem_routing::{
-    name::Name,
-    time::ClusterTime,
-    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
-};
+use tandem_routing::{name::Name, time::ClusterTime};
 
 use super::{BEEPS_PER_PAUSE, Pause};
 use crate::{
@@ -37,22 +33,10 @@ impl Machine {
 
     pub(crate) fn end_pause(&mut self, id: ContactId) {
         if self.monitorings.get(&id).is_some_and(|row| row.pause.is_some()) {
-            let is_counted = self.header().machine_version >= MERGED_COURSE_SINCE;
             self.update_monitoring(id, |row| {
                 row.pause = None;
-                if is_counted {
-                    row.beep_serial = row.resumed_serial().wrapping_add(BEEPS_PER_PAUSE);
-                } else {
-                    row.beep();
-                }
+                row.beep_serial = row.resumed_serial().wrapping_add(BEEPS_PER_PAUSE);
             });
-        }
-    }
-
-    /// Another agent has the caller now, who may not know of a pause.
-    pub(crate) fn end_former_agents_pause(&mut self, id: ContactId) {
-        if self.header().machine_version >= RECORDING_RULES_SINCE {
-            self.end_pause(id);
         }
     }
 

@@ -8,7 +8,6 @@ use tandem_routing::{
     settings::Value,
     table::{RowChange, Was},
     time::Millis,
-    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
 };
 
 use super::{Mode, Supervisor, SupervisorRequest};
@@ -236,10 +235,7 @@ impl Machine {
         id: ContactId,
         events: &mut Vec<Event>,
     ) -> bool {
-        if self.header().machine_version < RECORDING_RULES_SINCE
-            || self.return_of(id).is_some()
-            || self.callers_leg(id).is_none()
-        {
+        if self.return_of(id).is_some() || self.callers_leg(id).is_none() {
             return false;
         }
         let can_keep = |row: &&Supervisor| {
@@ -313,9 +309,6 @@ impl Machine {
 
     /// A supervisor is in two calls only when a merge has just brought one of them.
     fn other_call_of(&self, supervisor: &Supervisor) -> Option<&Supervisor> {
-        if self.header().machine_version < MERGED_COURSE_SINCE {
-            return None;
-        }
         self.calls_of_supervisor(supervisor.agent).find(|other| other.leg != supervisor.leg)
     }
 
@@ -342,11 +335,9 @@ impl Machine {
 
     /// True when a merge has brought a supervisor's leg as an agent's, because they took the call over at a lone site.
     fn has_taken_over_elsewhere(&self, supervisor: &Supervisor) -> bool {
-        self.header().machine_version >= MERGED_COURSE_SINCE
-            && self
-                .legs()
-                .get(&supervisor.leg)
-                .is_some_and(|leg| matches!(leg.role, LegRole::Agent { .. }))
+        self.legs()
+            .get(&supervisor.leg)
+            .is_some_and(|leg| matches!(leg.role, LegRole::Agent { .. }))
     }
 
     fn tell_of_supervisor(&mut self, supervisor: &Supervisor, step: SupervisorRequest) {

@@ -11,10 +11,7 @@
 //! In a pause the caller's relay sends no mix, and a supervisor who has joined is cut off from both: the agent's relay
 //! may not have heard of the pause.
 
-use tandem_routing::{
-    time::{ClusterTime, Millis},
-    versions::{MERGED_COURSE_SINCE, RECORDING_RULES_SINCE},
-};
+use tandem_routing::time::{ClusterTime, Millis};
 
 use super::{CallMonitoring, Mode, Supervisor};
 use crate::{
@@ -114,14 +111,8 @@ impl Machine {
     }
 
     fn pauses_of(&self, row: &CallMonitoring) -> Pauses {
-        let serial = if self.header().machine_version >= MERGED_COURSE_SINCE {
-            // This lies above the serials that a relay may still have from before the upgrade.
-            row.resumed_serial().saturating_add(super::BEEPS_PER_PAUSE)
-        } else {
-            // Any beep may have ended a pause, except the one that has confirmed this one.
-            let is_confirmed = row.pause.is_some_and(|pause| pause.is_confirmed);
-            row.beep_serial.saturating_sub(is_confirmed.into())
-        };
+        // This lies above the serials that a relay may still have from a lifted state.
+        let serial = row.resumed_serial().saturating_add(super::BEEPS_PER_PAUSE);
         let length = row.pause.map(|pause| pause.until.since(pause.since));
         Pauses { contact: row.contact, serial, length }
     }
@@ -150,9 +141,7 @@ impl Machine {
         if supervisor.mode == Mode::Listen || row.is_paused() || self.aside_of(id).is_some() {
             return Vec::new();
         }
-        if self.header().machine_version >= RECORDING_RULES_SINCE
-            && self.conversations().get(&id).is_some_and(|row| row.stage == Stage::Holding)
-        {
+        if self.conversations().get(&id).is_some_and(|row| row.stage == Stage::Holding) {
             // A phone that holds the call too may play music into it.
             let talks = |leg: &&Leg| leg.media().is_some_and(|media| !is_deaf(media.direction));
             return self.agents_leg(id).filter(talks).map(|leg| leg.id).into_iter().collect();

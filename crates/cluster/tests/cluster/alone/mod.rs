@@ -147,7 +147,7 @@ impl Lone {
     fn register(&self, sim: &mut Sim) {
         let register =
             RegisterNode { boot: sim.next_boot(self.node), ..registration(self.node, 0) };
-        let reply = sim.first(self.node, sim.machine.registration_alone(register));
+        let reply = sim.first(self.node, MergeCommand::Register(Box::new(register)).into());
         let Ok(Reply::Registered { epoch, .. }) = reply else { panic!("{reply:?}") };
         sim.states.insert(self.node, (epoch, 1));
     }

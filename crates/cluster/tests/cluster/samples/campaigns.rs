@@ -91,7 +91,7 @@ fn commands_of_campaigns_keep_their_encoding() {
     let mut commands: Vec<Command> =
         switches.into_iter().chain(decisions).chain(others).map(Command::from).collect();
     commands.push(Command::Queue(QueueCommand::RemoveCampaign { tenant, campaign: campaign() }));
-    assert!(commands.iter().all(|command| command.since() == 28));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     let mut samples = Samples::read("campaigns-since-28.hex");
     keep(&mut samples, "command", commands);
     let rejections = [

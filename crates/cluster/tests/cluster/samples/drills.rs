@@ -93,7 +93,7 @@ fn drills_keep_their_encoding() {
         ("remove_schedule", DrillCommand::RemoveSchedule(weekly.clone())),
     ] {
         let command = Command::from(command);
-        assert_eq!(command.since(), 11);
+        assert_eq!(command.since(), tandem_routing::versions::FLOOR);
         let batch = batch(command);
         check(label, batch.clone(), &batch.encode().unwrap(), |kept| Batch::decode(kept).ok());
     }

@@ -26,7 +26,7 @@ fn encryption_keeps_its_encoding() {
         ("opportunistic_srtp", call(Protection::OpportunisticSrtp)),
         ("reseal", Command::Reseal(vec![Resealed { nonce_before: [1; 24], sealed }])),
     ] {
-        assert_eq!(command.since(), 12, "{label}");
+        assert_eq!(command.since(), tandem_routing::versions::FLOOR, "{label}");
         let batch = batch(command);
         let now = batch.encode().unwrap();
         let kept = Samples::read("encryption-since-12.hex").expect(label, &now);

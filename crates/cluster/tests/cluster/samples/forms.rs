@@ -90,7 +90,7 @@ fn forms_keep_their_encoding() {
     let mut commands =
         Vec::from(commands.map(|command| Command::Form { tenant, command: command.into() }));
     commands.push(Command::Queue(QueueCommand::RemoveForm { tenant, form: form() }));
-    assert!(commands.iter().all(|command| command.since() == 29));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
 
     let mut samples = Samples::read("forms-since-29.hex");
     keep(&mut samples, "command", commands);

@@ -152,7 +152,7 @@ fn the_history_keeps_its_encoding() {
         ),
     ];
     for (label, command) in commands {
-        assert_eq!(command.since(), 10);
+        assert_eq!(command.since(), tandem_routing::versions::FLOOR);
         let batch = batch(command);
         check(label, batch.clone(), &batch.encode().unwrap(), |kept| Batch::decode(kept).ok());
     }
@@ -235,7 +235,7 @@ fn the_history_keeps_its_encoding() {
 fn refusals_keep_their_encoding() {
     let tally = Tally { id: TallyId(1 << 60), quarter: UTC, calls: 300 };
     let command = Command::from(HistoryCommand::ReportRefused(vec![tally]));
-    assert_eq!(command.since(), 19);
+    assert_eq!(command.since(), tandem_routing::versions::FLOOR);
     let batch = batch(command);
     let bytes = batch.encode().unwrap();
     check("report_refused_since_19", batch, &bytes, |kept| Batch::decode(kept).ok());

@@ -51,7 +51,7 @@ fn identities_keep_their_encoding() {
             .into(),
         HistoryCommand::TellErased { contacts: vec![(tenant, contact)] }.into(),
     ];
-    assert!(commands.iter().all(|command| command.since() == 21));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("commands", &(commands, AccessRejection::UserMustNotBeLocked));
     check(
         "events",

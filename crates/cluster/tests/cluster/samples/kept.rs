@@ -20,6 +20,12 @@ impl Samples {
         Self { file, kept }
     }
 
+    /// Those of the file that has this sample. A new one goes into the last.
+    pub(super) fn with(name: &str, files: &[&str]) -> Self {
+        let has_it = |file: &&&str| Self::read(file).kept.contains_key(name);
+        Self::read(files.iter().find(has_it).or(files.last()).unwrap())
+    }
+
     /// The kept bytes of a sample; new samples are written when asked for.
     pub(super) fn expect(&mut self, name: &str, now: &[u8]) -> Vec<u8> {
         if !self.kept.contains_key(name) {

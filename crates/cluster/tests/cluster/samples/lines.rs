@@ -33,7 +33,7 @@ fn lines_keep_their_encoding() {
         Command::LegRinging(LegFact { leg, epoch: LegEpoch(1), fact: Ringing { dialog } }),
         HistoryCommand::ReportQuality(report.clone()).into(),
     ];
-    assert_eq!(commands.each_ref().map(Command::since), [25; 2]);
+    assert_eq!(commands.each_ref().map(Command::since), [29; 2]);
 
     let mut samples = Samples::read("lines-since-25.hex");
     keep(&mut samples, "command", commands);

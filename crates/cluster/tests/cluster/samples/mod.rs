@@ -33,7 +33,7 @@ mod visits;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use crate::common::{GROUP, Sim, TENANT, admission, name};
+use crate::common::{GROUP, Sim, TENANT, name};
 use commands::{LABELS, capacity, commands, configuration_document, label};
 use kept::{Samples, hex, unhex};
 use records::{RECORD_LABELS, record_label, records};
@@ -88,21 +88,17 @@ fn batch(command: Command) -> Batch {
 // Goal: a log entry with each command is written as it always was, and read as what it was.
 #[test]
 fn log_entries_keep_their_encoding() {
-    let mut released = Samples::read("batch-1.hex");
-    let mut of_3 = Samples::read("batch-1-since-3.hex");
-    let mut of_5 = Samples::read("batch-1-since-5.hex");
-    let mut of_6 = Samples::read("batch-1-since-6.hex");
-    let mut of_7 = Samples::read("batch-1-since-7.hex");
+    let files = [
+        "batch-1.hex",
+        "batch-1-since-3.hex",
+        "batch-1-since-5.hex",
+        "batch-1-since-6.hex",
+        "batch-1-since-7.hex",
+    ];
     let mut seen = std::collections::BTreeSet::new();
     for command in commands() {
         let label = label(&command);
-        let samples = match command.since() {
-            ..3 => &mut released,
-            3..5 => &mut of_3,
-            5 => &mut of_5,
-            6 => &mut of_6,
-            7.. => &mut of_7,
-        };
+        let mut samples = Samples::with(label, &files);
         seen.insert(label);
         let batch = batch(command);
         let now = batch.encode().unwrap();
@@ -178,15 +174,15 @@ fn outcomes_since_5() -> Vec<(&'static str, Outcome)> {
 // Goal: extra settings are read and written as they always were, for each kind of thing, and a start finds them again.
 #[test]
 fn extras_keep_their_encoding() {
+    let files = [
+        "extras-1.hex",
+        "extras-1-since-6.hex",
+        "extras-1-since-23.hex",
+        "extras-1-since-28.hex",
+        "extras-1-since-29.hex",
+    ];
     for kind in Kind::ALL {
-        let file = match kind.since() {
-            ..6 => "extras-1.hex",
-            6..23 => "extras-1-since-6.hex",
-            23..28 => "extras-1-since-23.hex",
-            28 => "extras-1-since-28.hex",
-            29.. => "extras-1-since-29.hex",
-        };
-        let mut samples = Samples::read(file);
+        let mut samples = Samples::with(kind.word(), &files);
         let values = Arc::new([("display_name".to_owned(), "Sales Ö".into())].into());
         let row = Extras { owner: kind.owner(TENANT), kind, name: name("sales"), values };
         let now = encode_row(&row);
@@ -241,14 +237,7 @@ fn state_label(state: NodeState) -> &'static str {
     }
 }
 
-/// A row as an older version has it.
-fn encode_row_as<R: Row>(version: u8, row: &R) -> Vec<u8> {
-    let mut bytes = vec![version];
-    row.encode_as(version, &mut bytes).unwrap();
-    bytes
-}
-
-// Goal: a node's row is read and written as it always was, in each version, whatever its life came to.
+// Goal: a node's row is read in each version, and written as it always was, whatever its life came to.
 #[test]
 fn node_rows_keep_their_encoding() {
     let sim = Sim::center();
@@ -270,10 +259,10 @@ fn node_rows_keep_their_encoding() {
         let mut samples = Samples::read(file);
         for state in states {
             let row = Node { state, duty, supports: 1, ..row.clone() };
-            let now = encode_row_as(version, &row);
+            let now = encode_row(&row);
             let kept = samples.expect(state_label(state), &now);
             assert_eq!(decode_row::<Node>(&kept), Ok(row), "{state:?} is read differently");
-            assert_eq!(hex(&kept), hex(&now), "{state:?} is written differently");
+            assert_eq!(kept == now, version == Node::VERSION, "{state:?} is written differently");
         }
     }
 }
@@ -422,7 +411,7 @@ fn contact_rows_keep_their_encoding() {
             let old = decode_row::<Contact>(old);
             assert_eq!(old, Ok(contact_of_version_1(&row)), "{state:?}, version 1");
         }
-        let now = encode_row_as(2, &row);
+        let now = tandem_routing::table::encode_row_under(&row, 29);
         let kept = samples.expect(contact_label(state), &now);
         assert_eq!(decode_row::<Contact>(&kept), Ok(row), "{state:?} is read differently");
         assert_eq!(hex(&kept), hex(&now), "{state:?} is written differently");
@@ -540,9 +529,9 @@ fn records_keep_their_encoding() {
     assert!(FeedRow::read(GROUP, &key, &kept).is_some());
 }
 
-/// A center in which every table has rows, as programs of this machine version write them.
-fn full_center(version: u16) -> Machine {
-    let mut sim = Sim::of_programs(version);
+/// A center with calls, as programs of the previous release write it.
+fn full_center() -> Machine {
+    let mut sim = Sim::of_programs(29);
     let credential = commands()
         .into_iter()
         .find(|command| matches!(command, Command::PutCredential { .. }))
@@ -570,65 +559,65 @@ fn digest_of<'a>(rows: impl IntoIterator<Item = (&'a Vec<u8>, &'a Vec<u8>)>) -> 
     digest
 }
 
-// Goal: rows that were written under a machine version are loaded for ever, with the digest of those who wrote them, and as
-// long as that version is in force they are written the same again: nodes of two releases agree.
+// Goal: the rows of the floor are written as the previous release writes them, so nodes of the two agree.
 #[test]
 fn rows_keep_their_encoding() {
-    for (version, file) in [(2, "row-2.hex"), (3, "row-3.hex")] {
-        let mut samples = Samples::read(file);
-        let machine = full_center(version);
-        let mut kept = Vec::new();
-        for (key, value) in machine.stored_rows() {
-            kept.push((key.clone(), samples.expect(&hex(&key), &value)));
-        }
-        assert_eq!(kept.len(), samples.kept.len(), "no row of the samples is written any more");
-        let loaded = Machine::load(GROUP, kept.iter().cloned().map(Ok::<_, ()>)).unwrap();
-        assert_eq!(loaded, machine, "the rows are read differently");
-        assert_eq!(loaded.digest(), digest_of(kept.iter().map(|(key, value)| (key, value))));
-        let again: Vec<_> = loaded.stored_rows().collect();
-        assert_eq!(again, kept, "the rows are written differently");
+    let mut samples = Samples::read("row-29.hex");
+    let machine = full_center();
+    let mut kept = Vec::new();
+    for (key, value) in machine.stored_rows() {
+        kept.push((key.clone(), samples.expect(&hex(&key), &value)));
     }
+    assert_eq!(kept.len(), samples.kept.len(), "no row of the samples is written any more");
+    let loaded = Machine::load(GROUP, kept.iter().cloned().map(Ok::<_, ()>)).unwrap();
+    assert_eq!(loaded, machine, "the rows are read differently");
+    assert_eq!(loaded.digest(), digest_of(kept.iter().map(|(key, value)| (key, value))));
+    let again: Vec<_> = loaded.stored_rows().collect();
+    assert_eq!(again, kept, "the rows are written differently");
 }
 
 // Goal: the row that says how far a conversion is keeps its encoding: a node may start half way.
 #[test]
 fn a_conversion_keeps_its_place() {
-    let mut samples = Samples::read("conversion-1.hex");
-    let mut sim = Sim::of_version(2);
-    for node in 4..=300 {
-        sim.first(node, Command::AdmitNode(admission(node, "lon"))).unwrap();
-        sim.register(node);
-    }
-    sim.propose(1, Command::RaiseMachineVersion { to: 3 }).unwrap();
+    let mut samples = Samples::read("conversion-1-since-30.hex");
+    let mut sim = crate::conversion::many_campaigns();
+    sim.propose(1, Command::RaiseMachineVersion { to: 30 }).unwrap();
     let is_place = |key: &[u8]| table_byte(key) == Some(TableTag::Conversion as u8);
     let (key, place) = sim.machine.stored_rows().find(|(key, _)| is_place(key)).unwrap();
-    let kept = samples.expect("nodes", &place);
+    let kept = samples.expect("campaigns", &place);
     assert_eq!(hex(&kept), hex(&place), "it is written differently");
-    let loaded = Machine::load(GROUP, [Ok::<_, ()>((key, kept))].into_iter()).unwrap();
-    assert!(loaded.is_converting());
+    for kept in [kept, Samples::read("conversion-1.hex").kept["nodes"].clone()] {
+        let loaded = Machine::load(GROUP, [Ok::<_, ()>((key.clone(), kept))].into_iter()).unwrap();
+        assert!(loaded.is_converting());
+    }
 }
 
-// Goal: rows of queues and agents of version 1 are loaded as the same center, with the digest of those who wrote them.
+// Goal: rows from below the floor are loaded with the digest of those who wrote them, and are lifted to the same center.
 #[test]
-fn rows_of_version_1_are_read() {
-    let machine = full_center(2);
-    let kept = Samples::read("row-1.hex").kept;
-    let kept: BTreeMap<_, _> = kept.into_iter().map(|(key, value)| (unhex(&key), value)).collect();
-    let loaded = Machine::load(GROUP, kept.clone().into_iter().map(Ok::<_, ()>)).unwrap();
-    assert_eq!(loaded.digest(), digest_of(&kept));
+fn older_rows_are_lifted() {
+    let machine = full_center();
     let agents =
         |machine: &Machine| machine.queue().agents().iter().map(of_version_1).collect::<Vec<_>>();
-    assert_eq!(agents(&loaded), agents(&machine));
-    assert!(loaded.queue().queues().iter().eq(machine.queue().queues().iter()));
-    let replies = |machine: &Machine| {
-        let is_reply = |key: &[u8]| table_byte(key) == Some(TableTag::Reply as u8);
-        machine.stored_rows().filter(|(key, _)| is_reply(key)).collect::<Vec<_>>()
+    let rows = |machine: &Machine, table: TableTag| {
+        let rows = machine.stored_rows().filter(|(key, _)| table_byte(key) == Some(table as u8));
+        rows.collect::<Vec<_>>()
     };
-    assert!(!replies(&machine).is_empty());
-    assert_eq!(replies(&loaded), replies(&machine), "a row for each command");
-    assert_eq!(loaded.stored_rows().count(), kept.len(), "intervals are counted since version 2");
-    let again = Machine::load(GROUP, loaded.stored_rows().map(Ok::<_, ()>)).unwrap();
-    assert!(again.stored_rows().eq(loaded.stored_rows()));
+    for file in ["row-1.hex", "row-2.hex", "row-3.hex"] {
+        let kept = Samples::read(file).kept;
+        let kept: BTreeMap<_, _> =
+            kept.into_iter().map(|(key, value)| (unhex(&key), value)).collect();
+        let mut loaded = Machine::load(GROUP, kept.clone().into_iter().map(Ok::<_, ()>)).unwrap();
+        assert_eq!(loaded.digest(), digest_of(&kept), "{file}");
+        loaded.lift().unwrap();
+        assert_eq!(agents(&loaded), agents(&machine), "{file}");
+        for table in [TableTag::Header, TableTag::Queue, TableTag::Leg, TableTag::Reply] {
+            assert!(!rows(&machine, table).is_empty());
+            assert_eq!(rows(&loaded, table), rows(&machine, table), "{table:?} of {file}");
+        }
+        let lifted: BTreeMap<_, _> = loaded.stored_rows().collect();
+        assert!(kept.keys().all(|key| lifted.contains_key(key)), "{file}");
+        assert_eq!(loaded.digest(), digest_of(&lifted), "{file}");
+    }
 }
 
 // Goal: what a newer program wrote is refused with its format, not taken for damage; damage is

@@ -62,7 +62,7 @@ fn registers_and_ranges_keep_their_encoding() {
     let steps = steps.map(|command| OutgoingCommand::Register { tenant, command });
     let commands: Vec<Command> =
         steps.into_iter().chain([OutgoingCommand::PutRanges(ranges)]).map(Command::from).collect();
-    assert!(commands.iter().all(|command| command.since() == 21));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("registers", &commands);
     check(
         "answers",
@@ -109,7 +109,7 @@ fn running_emergencies_keep_their_encoding() {
         RunningCommand::GiveUp { call: 7 },
     ];
     let commands = commands.map(|command| Command::from(OutgoingCommand::Running(command)));
-    assert!(commands.iter().all(|command| command.since() == 21));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("running", &(commands, EmergencyStage::Wanted, EmergencyStage::Gone));
     let target = Target::Emergency(Box::new(EmergencyTarget {
         tenant: TENANT,
@@ -133,7 +133,7 @@ fn refused_streams_keep_their_encoding() {
     let streams = RefusedStreams { before: Vec::new(), after };
     let command =
         Command::LegStreams(LegFact { leg: LEG, epoch: LegEpoch(2), fact: streams.clone() });
-    assert_eq!(command.since(), 21);
+    assert_eq!(command.since(), tandem_routing::versions::FLOOR);
     check("streams", &(command, LegStreams { leg: LEG, tenant: TENANT, streams }));
 }
 
@@ -142,6 +142,6 @@ fn refused_streams_keep_their_encoding() {
 fn encrypted_test_calls_keep_their_encoding() {
     use tandem_cluster::drills::{DrillCommand, EncryptedTestCalls};
     let command = Command::from(DrillCommand::SetEncryption(Some(EncryptedTestCalls)));
-    assert_eq!(command.since(), 21);
+    assert_eq!(command.since(), tandem_routing::versions::FLOOR);
     check("encrypted_test_calls", &(command, EncryptedTestCalls));
 }

@@ -78,7 +78,7 @@ fn outgoing_calls_keep_their_encoding() {
         OutgoingCommand::NoteEmergency(Box::new(emergency.clone())),
     ]
     .map(Command::from);
-    assert!(commands.iter().all(|command| command.since() == 14));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("commands", &commands);
 
     let refusals = [

@@ -40,7 +40,7 @@ fn parties_keep_their_encoding() {
         Command::PickUp { tenant, agent: name("amy"), from: Some(name("bob")) },
         Command::AdmitKnownCall(Box::new(KnownCall { call, attributes })),
     ];
-    assert_eq!(commands.each_ref().map(Command::since), [26; 3]);
+    assert_eq!(commands.each_ref().map(Command::since), [29; 3]);
 
     let mut samples = Samples::read("parties-since-26.hex");
     keep(&mut samples, "command", commands);

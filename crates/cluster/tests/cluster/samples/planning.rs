@@ -80,7 +80,7 @@ fn planning_keeps_its_encoding() {
         PlanningCommand::Import(ImportCommand::Finish { id, zone: zone() }),
     ];
     let commands = commands.map(|command| Command::Planning { tenant, command: Box::new(command) });
-    assert_eq!(commands.each_ref().map(Command::since), [27; 7]);
+    assert_eq!(commands.each_ref().map(Command::since), [29; 7]);
 
     let mut samples = Samples::read("planning-since-27.hex");
     keep(&mut samples, "command", commands);

@@ -103,7 +103,7 @@ fn recordings_keep_their_encoding() {
         supervisor: name("sam"),
         ask,
     }));
-    assert!(commands.iter().all(|command| command.since() == 13));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("commands", &commands);
 
     let refusals = [

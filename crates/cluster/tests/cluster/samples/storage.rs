@@ -51,7 +51,7 @@ fn storages_keep_their_encoding() {
         StorageCommand::SkipOrdinals(id),
     ];
     let commands = commands.map(Command::from);
-    assert!(commands.iter().all(|command| command.since() == 22));
+    assert!(commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR));
     check("commands", &commands);
     let refounded = Some(Refounded { time: ClusterTime(1), ordinal: Ordinal(2) });
     check("storage", &Storage { settings: settings(), refounded, repeated: edition(6) });

@@ -48,7 +48,10 @@ fn check_in<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(
 }
 
 fn check_commands(label: &str, commands: Vec<Command>) {
-    assert!(commands.iter().all(|command| command.since() == 23), "{label}");
+    assert!(
+        commands.iter().all(|command| command.since() == tandem_routing::versions::FLOOR),
+        "{label}"
+    );
     check(label, &commands);
 }
 

@@ -11,7 +11,7 @@ use crate::{
     ids::{GroupId, TenantId},
     name::Name,
     state::State,
-    table::MACHINE_VERSION,
+    versions::{FLOOR, MACHINE_VERSION},
 };
 
 mod changed_defaults;
@@ -238,21 +238,29 @@ fn a_bad_change_changes_nothing() {
         assert_eq!(center.of(Kind::Agent, "amy"), before);
     }
     assert_eq!(center.set(Kind::Agent, "bob", []), Err(Rejection::AgentMustExist(name("bob"))));
-    center.0.go_by(4);
-    let early = center.cause([("display_name", Edit::Reset)]);
-    assert!(early.contains("needs machine version 5"), "{early}");
+    center.0.go_by(FLOOR);
+    let early = center.cause([("register_in_clear", Edit::Reset)]);
+    assert!(early.contains("needs machine version 30"), "{early}");
 }
 
 // Goal: a step with a new key is refused while a node may not know it, because that node would refuse it alone.
 #[test]
 fn new_fields_wait_for_their_version() {
-    let step = [("name".to_owned(), "breath".into()), ("pause_ms".to_owned(), Value::Whole(500))];
+    let step =
+        [("name".to_owned(), "ask".into()), ("takes_card_like".to_owned(), Value::Flag(true))];
     let steps = Value::List(vec![Value::Table(step.into_iter().collect())]);
-    for (version, is_taken) in [(7, false), (8, true)] {
+    for version in [FLOOR, MACHINE_VERSION] {
         let mut center = Center::new();
         center.0.go_by(version);
-        let created = center.create(Kind::Flow, "main", [("step", Edit::Set(steps.clone()))]);
-        assert_eq!(created.is_ok(), is_taken, "{created:?}");
+        let changes = vec![Change { key: "step".into(), edit: Edit::Set(steps.clone()) }];
+        let spec = SettingsSpec {
+            kind: Kind::Flow,
+            name: name("main"),
+            changes,
+            if_missing: IfMissing::Create,
+        };
+        let judged = format!("{:?}", center.0.settings_outcome(TENANT, &spec));
+        assert_eq!(judged.contains("takes_card_like needs machine version"), version == FLOOR);
     }
 }
 
@@ -300,8 +308,10 @@ fn letter_case_makes_no_new_name() {
     for free in ["Sale", "Sales2", "Amy"] {
         center.create(Kind::Queue, free, []).unwrap();
     }
-    center.0.go_by(4);
-    center.create(Kind::Agent, "AMY", lon()).unwrap();
-    center.0.go_by(5);
+    let mut twin = AgentEntry::of_values(&center.of(Kind::Agent, "amy")).unwrap().spec;
+    twin.name = name("AMY");
+    let unchecked = Command::PutAgent { tenant: TENANT, agent: twin };
+    center.0.apply(GroupId(0), &unchecked, &mut Vec::new()).unwrap();
+    center.0.commit();
     center.set(Kind::Agent, "AMY", [("queues", Edit::Add(list(["sales"])))]).unwrap();
 }

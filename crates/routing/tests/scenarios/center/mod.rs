@@ -36,7 +36,7 @@ pub(crate) struct Center {
     contacts: BTreeMap<String, ContactId>,
     /// All offers of each contact, for answers that come late.
     offers: BTreeMap<ContactId, Vec<OfferNumber>>,
-    /// What commands may be sent.
+    /// Which commands configure queues, numbers and agents.
     version: Version,
     /// Commands between two checks of all invariants, less one.
     unchecked_max: u32,
@@ -45,7 +45,7 @@ pub(crate) struct Center {
 
 type Shown = Vec<String>;
 
-/// The machine version in force.
+/// The release whose commands are sent. A tail may have those of the first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Version {
     /// The first: its programs know no rules of queues, numbers and agents.
@@ -89,9 +89,7 @@ impl Center {
             Ok::<_, String>(command)
         };
         let commands = lines.map(command).collect::<Result<Vec<Command>, String>>()?;
-        if self.version == Version::First {
-            return Err("the first version knows no changes as one".to_owned());
-        }
+
         self.state.begin_entry(self.state.now());
         self.state.begin_command();
         self.judge.begin_command(self.state.counters().ordinal);
@@ -498,9 +496,7 @@ impl Center {
     fn apply(&mut self, command: &Command) -> Shown {
         let older = (self.version == Version::First).then(|| configure::of_first_version(command));
         let command = older.as_ref().unwrap_or(command);
-        if self.version == Version::First && command.since() > 1 {
-            return vec!["refused: it is not known yet".to_owned()];
-        }
+
         self.state.begin_entry(self.state.now());
         self.state.begin_command();
         self.judge.begin_command(self.state.counters().ordinal);

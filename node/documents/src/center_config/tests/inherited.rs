@@ -1,9 +1,6 @@
 //! Documents and the settings that an upgrade has turned on.
 
-use tandem_routing::{
-    state::State,
-    versions::{MACHINE_VERSION, MESSAGES_SINCE},
-};
+use tandem_routing::state::State;
 
 use super::{
     super::{Prune, export, unpack},
@@ -31,7 +28,7 @@ fn only_inherited_settings_outlast_a_silent_file() {
     let mut state = State::default();
     let kept = apply(&mut state, &[SILENT], Prune::Yes).after.expect("a small document");
     let kept = unpack(&kept).expect("it was just packed");
-    state.inherit_settings(MESSAGES_SINCE - 1, MACHINE_VERSION);
+    state.inherit_from_second_release();
     state.commit();
     let exported = export(&state, TENANT);
     for text in [SILENT, &kept, &exported] {

@@ -162,7 +162,7 @@ pub(super) fn after_lone_entry(world: &mut World, node: u64, kind: Kind, applied
     wrong.extend(tables::changed_alone(applied));
     wrong.extend(tables::written_alone(applied));
     world.erasures.note_calls(copy);
-    wrong.extend(conversations::after_entry(copy, true));
+    wrong.extend(conversations::after_entry(copy));
     wrong.extend(world.checks.oversight.after_entry(world.now, copy));
     wrong.extend(world.checks.rules.after_entry(copy, &applied.events));
     wrong.extend(world.checks.calling.after_entry(copy));
